@@ -9,7 +9,7 @@ import java.security.NoSuchAlgorithmException;
 import java.util.Collections;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.namespace.AuditTables;
+import org.keelfs.schema.AuditTables;
 import org.keelfs.wire.proto.AuditProto;
 import org.keelfs.wire.proto.AuditProto.AuditAlert;
 import org.keelfs.wire.proto.AuditProto.AuditAlerts;

@@ -2,7 +2,7 @@ package org.keelfs.audit;
 
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.namespace.AuditTables;
+import org.keelfs.schema.AuditTables;
 import org.keelfs.wire.proto.AuditProto.AuditChainEnds;
 import org.keelfs.wire.proto.AuditProto.AuditCursor;
 import org.keelfs.wire.proto.AuditProto.AuditEvent;

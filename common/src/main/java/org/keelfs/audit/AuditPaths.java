@@ -7,10 +7,10 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Printable;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
-import org.keelfs.namespace.EntryRow;
-import org.keelfs.namespace.LinkRow;
-import org.keelfs.namespace.Tables;
-import org.keelfs.namespace.VolumeRow;
+import org.keelfs.schema.EntryRow;
+import org.keelfs.schema.LinkRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeRow;
 
 /**
  * Finds the paths of one volume's inodes, as VOLUME:/DIRECTORY/NAME. A file with several names gets

@@ -19,13 +19,13 @@ import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.PinCommand;
 import org.keelfs.namespace.RemoveXattrCommand;
 import org.keelfs.namespace.RenameCommand;
-import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.SetAttributesCommand;
 import org.keelfs.namespace.SetSharedCommand;
 import org.keelfs.namespace.SetXattrCommand;
-import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.UnlinkCommand;
 import org.keelfs.namespace.WriteBackCommand;
+import org.keelfs.schema.SessionRow;
+import org.keelfs.schema.Tables;
 import org.keelfs.wire.proto.AuditProto.AuditEvent;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
 

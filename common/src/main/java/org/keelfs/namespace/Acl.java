@@ -321,7 +321,7 @@ public final class Acl {
      * Whether one of the ids of a session, which does not own the file, gets all rights of the
      * mask.
      */
-    boolean allows(SessionRights rights, int owningGroup, int mask) {
+    public boolean allows(SessionRights rights, int owningGroup, int mask) {
         boolean matched = false;
         for (AclEntry e : entries) {
             boolean allowed = (e.permissions & mask) == mask;

@@ -10,10 +10,14 @@ import org.keelfs.model.Attributes;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
+import org.keelfs.schema.ChunkMapEntry;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.NamespaceTables;
 
 /**
  * Clones whole chunks by reference: both files then have the same frozen chunks. The metadata
- * server first recalls the leases of other sessions on both files. open(2) and {@link CommandGate}
+ * server first recalls the leases of other sessions on both files. open(2) and {@code CommandGate}
  * check the rights to read and write. EAGAIN when a chunk of the source is not OPEN in an epoch
  * without a writer.
  *

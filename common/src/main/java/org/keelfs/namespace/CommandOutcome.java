@@ -6,6 +6,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
+import org.keelfs.schema.InodeRow;
 
 /**
  * Result of a command.

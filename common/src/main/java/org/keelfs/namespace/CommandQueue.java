@@ -8,6 +8,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
 import org.keelfs.model.InodeId;
+import org.keelfs.schema.QuotaRow;
 
 /**
  * Commands that a mount has answered to its programs and that the server does not know yet. They

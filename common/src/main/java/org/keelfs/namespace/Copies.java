@@ -2,6 +2,8 @@ package org.keelfs.namespace;
 
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.ChunkId;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.NamespaceTables;
 
 /** Copies of frozen chunks in the tables. A copy is made when one of the positions is written. */
 public final class Copies {

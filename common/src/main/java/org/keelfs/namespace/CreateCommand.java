@@ -11,6 +11,12 @@ import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.LinuxCapability;
 import org.keelfs.model.Name;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.EntryRow;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.NamespaceTables;
+import org.keelfs.schema.SessionRow;
+import org.keelfs.schema.XattrRow;
 
 /**
  * open(O_CREAT), mkdir, mknod, symlink and O_TMPFILE.

@@ -6,6 +6,12 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
+import org.keelfs.schema.ChunkMapEntry;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.NamespaceTables;
+import org.keelfs.schema.SessionRow;
+import org.keelfs.schema.Tables;
 
 /**
  * Chunks of a file whose {@link CreateCommand} is still in the queue of its mount. With them the

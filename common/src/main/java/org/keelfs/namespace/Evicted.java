@@ -1,6 +1,11 @@
 package org.keelfs.namespace;
 
 import org.keelfs.model.SessionId;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.NamespaceTables;
+import org.keelfs.schema.SessionRow;
+import org.keelfs.schema.Tables;
 
 /**
  * Evicted sessions, and the chunks that they could still reach (rule R11).

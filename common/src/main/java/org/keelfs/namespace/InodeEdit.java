@@ -2,6 +2,9 @@ package org.keelfs.namespace;
 
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.NamespaceTables;
 
 /** Changes one inode row; {@link #put} stores it with the next version. Confined to its command. */
 public final class InodeEdit {

@@ -10,7 +10,7 @@ import org.keelfs.model.Caller;
  * @param caller the user
  * @param timeNs the client's wall clock, nanoseconds since 1970
  * @param command the change
- * @param refusal what {@link CommandGate#refusal} has decided at the server; null: the command runs
+ * @param refusal what {@code CommandGate#refusal} has decided at the server; null: the command runs
  */
 public record IssuedCommand(
         Caller caller, long timeNs, NamespaceCommand<?> command, @Nullable Errno refusal) {

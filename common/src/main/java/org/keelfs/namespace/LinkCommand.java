@@ -5,6 +5,9 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.schema.EntryRow;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.NamespaceTables;
 
 /**
  * link(2).

@@ -3,6 +3,7 @@ package org.keelfs.namespace;
 import java.util.function.Consumer;
 import org.keelfs.base.FsException;
 import org.keelfs.model.InodeId;
+import org.keelfs.schema.NamespaceTables;
 
 /**
  * A change of the namespace, in two steps. {@link #check} throws an {@link FsException} with the

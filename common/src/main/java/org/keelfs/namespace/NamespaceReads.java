@@ -7,6 +7,11 @@ import org.keelfs.base.FsException;
 import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.schema.EntryRow;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.NamespaceTables;
+import org.keelfs.schema.VolumeRow;
+import org.keelfs.schema.XattrRow;
 
 /** Reads the namespace of a volume. Throws FsException like the system calls. */
 public final class NamespaceReads {

@@ -5,6 +5,10 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.NamespaceTables;
+import org.keelfs.schema.Tables;
 
 /** Removes inodes at their end. An inode without links lives as long as a session pins it. */
 public final class Orphans {

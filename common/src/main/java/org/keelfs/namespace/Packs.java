@@ -3,6 +3,10 @@ package org.keelfs.namespace;
 import org.keelfs.base.InvariantViolation;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.NamespaceTables;
+import org.keelfs.schema.PackRow;
+import org.keelfs.schema.PackedChunkRow;
 
 /** Counts the references of packs and packed chunks. */
 public final class Packs {

@@ -8,6 +8,8 @@ import org.keelfs.base.Invariant;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
 import org.keelfs.model.LinuxCapability;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.NamespaceTables;
 
 /**
  * Checks rights by mode bits, groups, access control lists, capabilities and inode flags, like
@@ -84,7 +86,7 @@ public final class Permissions {
         return ((caller.isInGroup(inode.gid()) ? mode >> 3 : mode) & mask) == mask;
     }
 
-    static Acl accessAcl(NamespaceTables tables, InodeRow inode) {
+    public static Acl accessAcl(NamespaceTables tables, InodeRow inode) {
         byte[] value = tables.xattr(inode.id(), Acl.ACCESS);
         Acl acl = value == null ? null : Acl.decode(value);
         if (acl == null) {

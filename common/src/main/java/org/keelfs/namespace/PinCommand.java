@@ -2,6 +2,8 @@ package org.keelfs.namespace;
 
 import java.util.function.Consumer;
 import org.keelfs.model.InodeId;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.NamespaceTables;
 
 /**
  * An open file pins its inode: the inode stays alive without links. The last close releases the

@@ -7,6 +7,12 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.InodeId;
+import org.keelfs.schema.LinkRow;
+import org.keelfs.schema.QuotaAccount;
+import org.keelfs.schema.QuotaRow;
+import org.keelfs.schema.QuotaUse;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.Usage;
 
 /**
  * Finds the quotas that apply to inodes of one volume. An object serves one call, and remembers the

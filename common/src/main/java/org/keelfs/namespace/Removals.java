@@ -2,6 +2,13 @@ package org.keelfs.namespace;
 
 import java.util.List;
 import org.keelfs.model.InodeId;
+import org.keelfs.schema.ChunkMapEntry;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.NamespaceTables;
+import org.keelfs.schema.RemovalRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.XattrRow;
 
 /**
  * Removes chunk maps and extended attributes of any size by commands of limited size. A command

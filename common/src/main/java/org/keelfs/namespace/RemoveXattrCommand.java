@@ -5,6 +5,8 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.NamespaceTables;
 
 /**
  * removexattr(2). Removing an absent access control list succeeds, as on other file systems.

@@ -9,6 +9,9 @@ import org.keelfs.model.Caller;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.schema.EntryRow;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.NamespaceTables;
 
 /**
  * renameat2(2). The checks run in the order of do_renameat2 and vfs_rename in fs/namei.c.

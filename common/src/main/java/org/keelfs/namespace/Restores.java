@@ -3,6 +3,8 @@ package org.keelfs.namespace;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.model.ChunkId;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.Tables;
 
 /** The state of tables that were restored from an older copy (DESIGN, "A restored database"). */
 public final class Restores {

@@ -3,6 +3,10 @@ package org.keelfs.namespace;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.EntryRow;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.Tables;
 
 /** The first inode of a volume. */
 public final class RootDirectory {

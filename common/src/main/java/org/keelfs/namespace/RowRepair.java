@@ -9,6 +9,20 @@ import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.model.SessionId;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.EntryRow;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.NodeSet;
+import org.keelfs.schema.NodeSetEntry;
+import org.keelfs.schema.PackRow;
+import org.keelfs.schema.PackTotals;
+import org.keelfs.schema.PackedChunkRow;
+import org.keelfs.schema.QuotaAccount;
+import org.keelfs.schema.RemovedVolumeRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.Usage;
+import org.keelfs.schema.VolumeRow;
 
 /**
  * One repair of the tables after a check found a mistake in them. The repair changes nothing unless

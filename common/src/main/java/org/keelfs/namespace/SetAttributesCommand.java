@@ -13,6 +13,9 @@ import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.LinuxCapability;
 import org.keelfs.model.SectorRun;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.NamespaceTables;
+import org.keelfs.schema.XattrRow;
 
 /**
  * chmod, chown, truncate, utimensat and FS_IOC_SETFLAGS in any combination. Null leaves a value

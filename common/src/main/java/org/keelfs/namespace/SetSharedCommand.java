@@ -6,6 +6,8 @@ import org.keelfs.base.FsException;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SectorRun;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.NamespaceTables;
 
 /**
  * Makes a file a shared block device, or an ordinary file again. Before the latter, the sender ends

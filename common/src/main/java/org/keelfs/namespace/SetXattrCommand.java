@@ -8,6 +8,9 @@ import org.keelfs.base.Errno;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.NamespaceTables;
+import org.keelfs.schema.XattrRow;
 
 /**
  * setxattr(2). Setting system.posix_acl_access also sets the permission bits. A list that

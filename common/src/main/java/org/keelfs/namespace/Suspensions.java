@@ -4,6 +4,11 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.NamespaceTables;
+import org.keelfs.schema.SessionRow;
+import org.keelfs.schema.Tables;
 
 /**
  * The rows of suspended sessions (docs/design/suspension.md). While a session is suspended, three

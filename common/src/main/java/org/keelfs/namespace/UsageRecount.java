@@ -6,13 +6,19 @@ import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import org.keelfs.model.InodeId;
+import org.keelfs.schema.EntryRow;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.LinkRow;
+import org.keelfs.schema.QuotaAccount;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.Usage;
 
 /**
  * Compares the usage sums with the inodes of one consistent state. Each directory is compared with
  * its own entries, so the memory does not grow with the tree.
  *
- * <p>No command changes the difference that a recount finds. So {@link UsageTables#correct} can add
- * it at any later time.
+ * <p>No command changes the difference that a recount finds. So {@link
+ * org.keelfs.schema.UsageTables#correct} can add it at any later time.
  */
 public final class UsageRecount {
     /** Rows that are read at a time. */

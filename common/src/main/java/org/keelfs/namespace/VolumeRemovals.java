@@ -4,6 +4,15 @@ import java.util.List;
 import java.util.Objects;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
+import org.keelfs.schema.EntryRow;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.LinkRow;
+import org.keelfs.schema.RemovedVolumeRow;
+import org.keelfs.schema.RemovedVolumeTables;
+import org.keelfs.schema.SessionRow;
+import org.keelfs.schema.SnapshotRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeRow;
 
 /**
  * Deletes the rows of a removed volume in steps of limited size. The steps walk the tree depth

@@ -6,6 +6,8 @@ import org.keelfs.base.FsException;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.NamespaceTables;
 
 /**
  * Changes that a holder of WRITE made to a file. Here a size only grows. open(2) checked the user's

@@ -10,6 +10,10 @@ import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.LinuxCapability;
 import org.keelfs.model.Name;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.NamespaceTables;
+import org.keelfs.schema.VolumeRow;
+import org.keelfs.schema.XattrRow;
 
 /** Names, limits and rights of extended attributes, as in xattr(7) and fs/xattr.c. */
 public final class Xattrs {
@@ -77,7 +81,7 @@ public final class Xattrs {
     }
 
     /** Whether getxattr(2) gives this attribute to a caller without CAP_SYS_ADMIN. */
-    static boolean isShownWithoutCapability(Name name, boolean mayRead) {
+    public static boolean isShownWithoutCapability(Name name, boolean mayRead) {
         return !Namespace.TRUSTED.holds(name) && (mayRead || !Namespace.USER.holds(name));
     }
 

@@ -7,7 +7,7 @@ import java.util.StringJoiner;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Plural;
-import org.keelfs.namespace.Usage;
+import org.keelfs.schema.Usage;
 import org.keelfs.wire.QuotaCodec;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 import org.keelfs.wire.proto.QuotaProto.ListQuotasReply;

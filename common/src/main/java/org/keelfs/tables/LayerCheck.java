@@ -6,7 +6,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicLong;
 import org.keelfs.base.Plural;
-import org.keelfs.namespace.SnapshotRow;
+import org.keelfs.schema.SnapshotRow;
 
 /**
  * Compares the rows of the snapshots with each {@link LayerList}, and the two families of {@link

@@ -3,7 +3,7 @@ package org.keelfs.tables;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.List;
-import org.keelfs.namespace.SnapshotRow;
+import org.keelfs.schema.SnapshotRow;
 
 /**
  * The numbers of a volume's snapshots in one row. Each change of a saved row reads it, so it needs

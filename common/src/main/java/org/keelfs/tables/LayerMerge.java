@@ -7,11 +7,11 @@ import java.util.Objects;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.InodeId;
-import org.keelfs.namespace.InodeRow;
-import org.keelfs.namespace.RemovalRow;
-import org.keelfs.namespace.SnapshotRow;
-import org.keelfs.namespace.SnapshotTables;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.RemovalRow;
+import org.keelfs.schema.SnapshotRow;
+import org.keelfs.schema.SnapshotTables;
+import org.keelfs.schema.Tables;
 import org.keelfs.tables.PastRows.RowKey;
 
 /**

@@ -6,7 +6,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.model.InodeId;
 import org.keelfs.namespace.Chunks;
-import org.keelfs.namespace.Counter;
+import org.keelfs.schema.Counter;
 import org.keelfs.tables.PastRows.RowKey;
 import org.keelfs.tables.PastRows.RowVersion;
 import org.keelfs.tables.proto.Rows;

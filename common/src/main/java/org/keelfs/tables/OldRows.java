@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
-import org.keelfs.namespace.EntryRow;
+import org.keelfs.schema.EntryRow;
 import org.keelfs.tables.PastRows.RowKey;
 import org.keelfs.tables.proto.Rows;
 

@@ -4,7 +4,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.namespace.AuditTables;
+import org.keelfs.schema.AuditTables;
 
 /** {@link AuditTables} over a key space. As thread-safe as the key space. */
 record StoredAudit(KeySpace keys) implements AuditTables {

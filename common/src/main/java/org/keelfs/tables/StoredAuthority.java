@@ -5,9 +5,9 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.namespace.AuthorityTables;
-import org.keelfs.namespace.CertificateRow;
-import org.keelfs.namespace.InvitationRow;
+import org.keelfs.schema.AuthorityTables;
+import org.keelfs.schema.CertificateRow;
+import org.keelfs.schema.InvitationRow;
 import org.keelfs.tables.proto.Rows;
 
 /** {@link AuthorityTables} over a key space. As thread-safe as the key space. */

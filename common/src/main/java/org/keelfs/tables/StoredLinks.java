@@ -4,7 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.InodeId;
-import org.keelfs.namespace.LinkRow;
+import org.keelfs.schema.LinkRow;
 import org.keelfs.tables.proto.Rows;
 
 /**

@@ -4,7 +4,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.namespace.MonitorTables;
+import org.keelfs.schema.MonitorTables;
 import org.keelfs.tables.proto.Rows;
 
 /** {@link MonitorTables} over a key space. As thread-safe as the key space. */

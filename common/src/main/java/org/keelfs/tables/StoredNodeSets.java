@@ -8,10 +8,10 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.NodeId;
-import org.keelfs.namespace.NodeSet;
-import org.keelfs.namespace.NodeSetCount;
-import org.keelfs.namespace.NodeSetEntry;
-import org.keelfs.namespace.NodeSetTables;
+import org.keelfs.schema.NodeSet;
+import org.keelfs.schema.NodeSetCount;
+import org.keelfs.schema.NodeSetEntry;
+import org.keelfs.schema.NodeSetTables;
 
 /**
  * The family NODE_SET. A new chunk and a deleted one each change two keys: an entry and a counter.

@@ -9,13 +9,13 @@ import java.util.List;
 import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.VolumeRole;
-import org.keelfs.namespace.GroupRow;
-import org.keelfs.namespace.HostRow;
-import org.keelfs.namespace.LoginRow;
-import org.keelfs.namespace.MemberRow;
-import org.keelfs.namespace.PeopleTables;
-import org.keelfs.namespace.PersonRow;
-import org.keelfs.namespace.RoleRow;
+import org.keelfs.schema.GroupRow;
+import org.keelfs.schema.HostRow;
+import org.keelfs.schema.LoginRow;
+import org.keelfs.schema.MemberRow;
+import org.keelfs.schema.PeopleTables;
+import org.keelfs.schema.PersonRow;
+import org.keelfs.schema.RoleRow;
 import org.keelfs.tables.proto.Rows;
 
 /** {@link PeopleTables} over a key space. As thread-safe as the key space. */

@@ -6,9 +6,9 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.InodeId;
-import org.keelfs.namespace.RemovedVolumeRow;
-import org.keelfs.namespace.RemovedVolumeTables;
-import org.keelfs.namespace.VolumeRow;
+import org.keelfs.schema.RemovedVolumeRow;
+import org.keelfs.schema.RemovedVolumeTables;
+import org.keelfs.schema.VolumeRow;
 import org.keelfs.tables.proto.Rows;
 
 /**

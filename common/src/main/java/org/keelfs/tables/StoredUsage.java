@@ -6,10 +6,10 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.namespace.QuotaAccount;
-import org.keelfs.namespace.QuotaRow;
-import org.keelfs.namespace.Usage;
-import org.keelfs.namespace.UsageTables;
+import org.keelfs.schema.QuotaAccount;
+import org.keelfs.schema.QuotaRow;
+import org.keelfs.schema.Usage;
+import org.keelfs.schema.UsageTables;
 
 /**
  * {@link UsageTables} over a key space. A value is a list of numbers of 8 bytes. As thread-safe as

@@ -11,10 +11,10 @@ import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.InodeId;
-import org.keelfs.namespace.InodeRow;
-import org.keelfs.namespace.QuotaAccount;
-import org.keelfs.namespace.QuotaRow;
-import org.keelfs.namespace.Usage;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.QuotaAccount;
+import org.keelfs.schema.QuotaRow;
+import org.keelfs.schema.Usage;
 import org.keelfs.tables.proto.Rows;
 
 /**

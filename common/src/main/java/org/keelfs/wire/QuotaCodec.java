@@ -1,8 +1,8 @@
 package org.keelfs.wire;
 
-import org.keelfs.namespace.QuotaAccount;
-import org.keelfs.namespace.QuotaUse;
-import org.keelfs.namespace.Usage;
+import org.keelfs.schema.QuotaAccount;
+import org.keelfs.schema.QuotaUse;
+import org.keelfs.schema.Usage;
 import org.keelfs.wire.proto.QuotaProto.QuotaValue;
 import org.keelfs.wire.proto.QuotaProto.UsageValue;
 

@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.keelfs.base.Errno;
-import org.keelfs.namespace.AuditTables;
+import org.keelfs.schema.AuditTables;
 import org.keelfs.tables.StoredTables;
 import org.keelfs.wire.proto.AuditProto.AuditAlert;
 import org.keelfs.wire.proto.AuditProto.AuditEvent;

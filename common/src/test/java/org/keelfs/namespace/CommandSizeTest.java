@@ -17,6 +17,8 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.schema.RemovalRow;
+import org.keelfs.schema.Tables;
 
 /** No command reads or changes more than a fixed number of rows, however large the file is. */
 class CommandSizeTest extends NamespaceFixture {

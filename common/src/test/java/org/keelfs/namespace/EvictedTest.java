@@ -12,6 +12,11 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SessionId;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.InodePool;
+import org.keelfs.schema.SessionRow;
+import org.keelfs.schema.Tables;
 import org.keelfs.tables.StoredTables;
 
 class EvictedTest {

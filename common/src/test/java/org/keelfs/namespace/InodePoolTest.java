@@ -14,6 +14,10 @@ import org.keelfs.base.Errno;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.InodePool;
+import org.keelfs.schema.SessionRow;
+import org.keelfs.schema.Tables;
 import org.keelfs.tables.StoredTables;
 
 class InodePoolTest {

@@ -18,6 +18,9 @@ import org.keelfs.model.FileSize;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.VolumeOwner;
+import org.keelfs.schema.VolumeRow;
 
 /** One test per rule of the man pages on inodes; what random commands seldom meet. */
 class InodeRulesTest extends NamespaceFixture {

@@ -19,6 +19,13 @@ import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.model.SessionId;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.EntryRow;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.LinkRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeRow;
+import org.keelfs.schema.XattrRow;
 import org.keelfs.tables.StoredTables;
 
 /**

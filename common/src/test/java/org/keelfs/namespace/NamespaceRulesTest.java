@@ -17,6 +17,12 @@ import org.keelfs.model.FileSize;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.EntryRow;
+import org.keelfs.schema.GarbageRow;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.VolumeOwner;
 
 /** One test per rule of the man pages on names; what random commands seldom meet. */
 class NamespaceRulesTest extends NamespaceFixture {

@@ -10,6 +10,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
+import org.keelfs.schema.ChunkRow;
 
 /** The flag of a shared block device, and the commands that a device refuses. */
 class SetSharedCommandTest extends NamespaceFixture {

@@ -13,13 +13,13 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
-import org.keelfs.namespace.ChunkMapEntry;
-import org.keelfs.namespace.ChunkRow;
-import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.Removals;
-import org.keelfs.namespace.SnapshotRow;
-import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.VolumeRemovals;
+import org.keelfs.schema.ChunkMapEntry;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.SnapshotRow;
+import org.keelfs.schema.Tables;
 
 /**
  * Two volumes in the real tables, and a full copy for each of their snapshots. A broken promise is

@@ -16,8 +16,8 @@ import org.keelfs.model.FileType;
 import org.keelfs.model.Name;
 import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.NamespaceCommand;
-import org.keelfs.namespace.SnapshotRow;
 import org.keelfs.namespace.UnlinkCommand;
+import org.keelfs.schema.SnapshotRow;
 
 /** Random changes, snapshots and deletions against full copies (DESIGN, "Snapshots"). */
 class LayerModelTest {

@@ -5,8 +5,8 @@ import java.util.List;
 import java.util.function.BiConsumer;
 import java.util.function.Predicate;
 import org.keelfs.namespace.Chunks;
-import org.keelfs.namespace.InodeRow;
-import org.keelfs.namespace.SnapshotRow;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.SnapshotRow;
 import org.keelfs.tables.PastRows.RowKey;
 import org.keelfs.tables.PastRows.RowVersion;
 

@@ -22,17 +22,17 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
-import org.keelfs.namespace.ChunkMapEntry;
-import org.keelfs.namespace.ChunkRow;
-import org.keelfs.namespace.EntryRow;
-import org.keelfs.namespace.GarbageRow;
-import org.keelfs.namespace.InodePool;
-import org.keelfs.namespace.InodeRow;
-import org.keelfs.namespace.NodeRow;
-import org.keelfs.namespace.RemovalRow;
-import org.keelfs.namespace.RevocationRow;
-import org.keelfs.namespace.SessionRow;
-import org.keelfs.namespace.VolumeRow;
+import org.keelfs.schema.ChunkMapEntry;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.EntryRow;
+import org.keelfs.schema.GarbageRow;
+import org.keelfs.schema.InodePool;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.NodeRow;
+import org.keelfs.schema.RemovalRow;
+import org.keelfs.schema.RevocationRow;
+import org.keelfs.schema.SessionRow;
+import org.keelfs.schema.VolumeRow;
 
 /**
  * Random rows, there and back. Reflection fills and compares the records, so a new field of a row

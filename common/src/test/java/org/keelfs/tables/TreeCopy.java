@@ -10,10 +10,10 @@ import java.util.TreeMap;
 import java.util.stream.LongStream;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
-import org.keelfs.namespace.ChunkMapEntry;
-import org.keelfs.namespace.EntryRow;
-import org.keelfs.namespace.InodeRow;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.ChunkMapEntry;
+import org.keelfs.schema.EntryRow;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.Tables;
 import org.keelfs.tables.proto.Rows;
 
 /**

@@ -22,25 +22,25 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.CreateCommand;
-import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.LinkCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.Origin;
 import org.keelfs.namespace.PinCommand;
-import org.keelfs.namespace.QuotaAccount;
-import org.keelfs.namespace.QuotaRow;
 import org.keelfs.namespace.QuotaSearch;
-import org.keelfs.namespace.QuotaUse;
 import org.keelfs.namespace.RenameCommand;
 import org.keelfs.namespace.RootDirectory;
 import org.keelfs.namespace.RowRepair;
 import org.keelfs.namespace.SetAttributesCommand;
-import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.UnlinkCommand;
-import org.keelfs.namespace.Usage;
 import org.keelfs.namespace.UsageRecount;
-import org.keelfs.namespace.VolumeRow;
 import org.keelfs.namespace.WriteBackCommand;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.QuotaAccount;
+import org.keelfs.schema.QuotaRow;
+import org.keelfs.schema.QuotaUse;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.Usage;
+import org.keelfs.schema.VolumeRow;
 
 /** The usage sums against a count from the definition. */
 final class UsageSumsTest {

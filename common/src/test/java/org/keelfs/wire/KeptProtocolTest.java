@@ -20,12 +20,12 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.keelfs.model.VolumeRole;
-import org.keelfs.namespace.Counter;
-import org.keelfs.namespace.QuotaAccount;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.ReplicaState;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.QuotaAccount;
 import org.keelfs.tables.Family;
 
 /**

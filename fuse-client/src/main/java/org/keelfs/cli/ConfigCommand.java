@@ -2,9 +2,9 @@ package org.keelfs.cli;
 
 import java.util.ServiceLoader;
 import java.util.concurrent.Callable;
-import org.keelfs.cli.admin.AdminConfig;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.session.AdminConfig;
 import org.keelfs.client.mount.MountConfig;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.process.Daemon;

@@ -2,10 +2,10 @@ package org.keelfs.layout;
 
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
-import org.keelfs.namespace.ChunkRow;
-import org.keelfs.namespace.PackedChunkRow;
 import org.keelfs.register.Hint;
 import org.keelfs.register.WholeChunk;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.PackedChunkRow;
 
 /**
  * The answer to a session's request for one chunk.

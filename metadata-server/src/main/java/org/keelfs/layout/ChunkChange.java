@@ -8,21 +8,21 @@ import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SessionId;
-import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.Chunks;
 import org.keelfs.namespace.Copies;
-import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.EarlyChunks;
 import org.keelfs.namespace.Evicted;
-import org.keelfs.namespace.GarbageRow;
 import org.keelfs.namespace.InodeEdit;
-import org.keelfs.namespace.InodeRow;
-import org.keelfs.namespace.PackRow;
-import org.keelfs.namespace.PackedChunkRow;
 import org.keelfs.namespace.Packs;
 import org.keelfs.namespace.Suspensions;
-import org.keelfs.namespace.Tables;
 import org.keelfs.register.WholeChunk;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.GarbageRow;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.PackRow;
+import org.keelfs.schema.PackedChunkRow;
+import org.keelfs.schema.Tables;
 
 /** One change of a chunk in the tables, at its position in the metadata log. */
 public sealed interface ChunkChange {

@@ -11,9 +11,9 @@ import org.keelfs.lease.LeaseNeed;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 import org.keelfs.model.SessionRights;
-import org.keelfs.namespace.ChunkRow;
 import org.keelfs.register.Hint;
 import org.keelfs.register.WholeChunk;
+import org.keelfs.schema.ChunkRow;
 
 /**
  * A session's request for some chunks, and the answers so far. The layout table owns the request. A

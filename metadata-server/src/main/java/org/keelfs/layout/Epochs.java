@@ -1,8 +1,8 @@
 package org.keelfs.layout;
 
 import java.util.function.LongSupplier;
-import org.keelfs.namespace.Counter;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.Tables;
 
 /**
  * Draws epochs. Every epoch is greater than all before it, also than those before a restart.

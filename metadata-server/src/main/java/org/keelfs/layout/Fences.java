@@ -8,12 +8,12 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
-import org.keelfs.namespace.ChunkMapEntry;
-import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.Evicted;
-import org.keelfs.namespace.GarbageRow;
-import org.keelfs.namespace.NodeRow;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.ChunkMapEntry;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.GarbageRow;
+import org.keelfs.schema.NodeRow;
+import org.keelfs.schema.Tables;
 
 /**
  * Decides which chunks are fenced against evicted sessions, and when (R11). The driver runs a

@@ -1,7 +1,7 @@
 package org.keelfs.layout;
 
 import org.keelfs.model.ChunkId;
-import org.keelfs.namespace.Fragment;
+import org.keelfs.schema.Fragment;
 
 /**
  * A fragment that is being rebuilt under a new id. It exists only in the leader's memory.

@@ -7,9 +7,9 @@ import java.util.Set;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.model.ChunkId;
-import org.keelfs.namespace.Fragment;
-import org.keelfs.namespace.PackRow;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.Fragment;
+import org.keelfs.schema.PackRow;
+import org.keelfs.schema.Tables;
 
 /**
  * Decides whether a rebuilt fragment takes the place of the old one. No report may drop the new

@@ -6,8 +6,8 @@ import org.keelfs.lease.LeaseMode;
 import org.keelfs.lease.LeaseState;
 import org.keelfs.model.SessionId;
 import org.keelfs.model.SessionRights;
-import org.keelfs.namespace.ChunkRow;
 import org.keelfs.register.WholeChunk;
+import org.keelfs.schema.ChunkRow;
 
 /** When an epoch goes on and when a fresh one is drawn (rules R2 and R3). Pure. */
 public class LayoutRules {

@@ -9,6 +9,9 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.access.QuotaBound;
+import org.keelfs.access.Reach;
+import org.keelfs.access.SessionPermissions;
 import org.keelfs.base.BoundedMap;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -25,19 +28,16 @@ import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SessionId;
 import org.keelfs.model.SessionRights;
 import org.keelfs.model.VolumeRole;
-import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.EarlyChunks;
-import org.keelfs.namespace.InodeRow;
-import org.keelfs.namespace.PackedChunkRow;
-import org.keelfs.namespace.QuotaBound;
 import org.keelfs.namespace.QuotaSearch;
-import org.keelfs.namespace.Reach;
 import org.keelfs.namespace.Restores;
-import org.keelfs.namespace.SessionPermissions;
-import org.keelfs.namespace.Tables;
-import org.keelfs.namespace.VolumeRow;
 import org.keelfs.register.Hint;
 import org.keelfs.register.WholeChunk;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.PackedChunkRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeRow;
 
 /**
  * Gives chunks to sessions: in which epoch a session uses a chunk, who seals it, and what its last

@@ -6,8 +6,8 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.SessionId;
 import org.keelfs.model.SessionRights;
-import org.keelfs.namespace.Fragment;
-import org.keelfs.namespace.PackRow;
+import org.keelfs.schema.Fragment;
+import org.keelfs.schema.PackRow;
 
 /**
  * A pack between BEGIN_PACK and COMMIT_PACK. It exists only in the leader's memory.

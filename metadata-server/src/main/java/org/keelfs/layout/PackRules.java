@@ -3,25 +3,25 @@ package org.keelfs.layout;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.access.SessionPermissions;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.SessionRights;
-import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.Chunks;
-import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.InodeEdit;
-import org.keelfs.namespace.InodeRow;
-import org.keelfs.namespace.PackedChunkRow;
 import org.keelfs.namespace.Packs;
-import org.keelfs.namespace.PersonRow;
 import org.keelfs.namespace.Restores;
-import org.keelfs.namespace.SessionPermissions;
-import org.keelfs.namespace.Tables;
-import org.keelfs.namespace.VolumeOwner;
-import org.keelfs.namespace.VolumeRow;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.PackedChunkRow;
+import org.keelfs.schema.PersonRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeOwner;
+import org.keelfs.schema.VolumeRow;
 
 /**
  * Decides when a pack may take the place of a chunk (DESIGN, "Packs"). Pure.

@@ -4,7 +4,7 @@ import com.google.protobuf.ByteString;
 import java.security.SecureRandom;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.Tables;
 import org.keelfs.security.capability.CapabilityKeys;
 
 /**

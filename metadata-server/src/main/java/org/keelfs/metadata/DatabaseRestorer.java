@@ -7,11 +7,11 @@ import java.security.SecureRandom;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.backup.StoreRestorer;
-import org.keelfs.metadata.command.RestoreCommand;
 import org.keelfs.metadata.raft.RaftSalvage;
+import org.keelfs.metadata.restore.RestoreCommand;
 import org.keelfs.metadata.store.RocksStore;
 import org.keelfs.metadata.store.StoreBudget;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.Tables;
 import org.keelfs.security.capability.CapabilityKeys;
 
 /** The server's part of {@code keelfs metadata restore}. */

@@ -10,8 +10,8 @@ import java.util.TreeMap;
 import java.util.regex.Pattern;
 import org.keelfs.base.AtomicFile;
 import org.keelfs.metadata.store.RocksStore;
-import org.keelfs.namespace.RevocationRow;
 import org.keelfs.rpc.RpcTransport;
+import org.keelfs.schema.RevocationRow;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

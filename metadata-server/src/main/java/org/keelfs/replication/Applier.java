@@ -3,7 +3,7 @@ package org.keelfs.replication;
 import java.util.ArrayList;
 import java.util.List;
 import org.keelfs.base.Invariant;
-import org.keelfs.namespace.MetadataFormat;
+import org.keelfs.schema.MetadataFormat;
 import org.keelfs.tables.proto.Rows.LogEntry;
 import org.keelfs.tables.proto.Rows.RowChange;
 

@@ -17,20 +17,20 @@ import org.keelfs.model.Name;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SessionId;
-import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.CloneCommand;
 import org.keelfs.namespace.CommandOutcome;
 import org.keelfs.namespace.Copies;
-import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.Origin;
 import org.keelfs.namespace.RootDirectory;
 import org.keelfs.namespace.SetAttributesCommand;
-import org.keelfs.namespace.Tables;
-import org.keelfs.namespace.VolumeRow;
 import org.keelfs.namespace.WriteBackCommand;
 import org.keelfs.register.WholeChunk;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeRow;
 import org.keelfs.tables.StoredTables;
 
 /** Changes of chunks that follow a truncation or a clone. */

@@ -16,8 +16,8 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SessionId;
-import org.keelfs.namespace.ChunkRow;
 import org.keelfs.register.WholeChunk;
+import org.keelfs.schema.ChunkRow;
 
 /** Rules R2, R3 and R8 of the design, one test each. */
 class LayoutRulesTest {

@@ -5,6 +5,8 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import org.keelfs.base.Endpoints;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.session.AdminConnection;
+import org.keelfs.cli.session.AdminOptions;
 import org.keelfs.wire.proto.MetadataProto.DashboardReply;
 import org.keelfs.wire.proto.MetadataProto.MemberStatus;
 import picocli.CommandLine.Command;

@@ -23,6 +23,8 @@ import org.keelfs.base.FsException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.TerminalLine;
+import org.keelfs.cli.session.AdminConnection;
+import org.keelfs.cli.session.AdminOptions;
 import org.keelfs.report.ClusterReport;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.wire.proto.MetadataProto.MountStatus;

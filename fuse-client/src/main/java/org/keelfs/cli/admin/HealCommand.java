@@ -4,6 +4,8 @@ import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Plural;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.session.AdminOptions;
+import org.keelfs.cli.session.UnitOptions;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.Units;
 import org.keelfs.wire.proto.MetadataProto.HealRequest;

@@ -22,6 +22,8 @@ import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.TerminalLine;
+import org.keelfs.cli.session.AdminConnection;
+import org.keelfs.cli.session.AdminOptions;
 import org.keelfs.report.Units;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.TlsIdentity;

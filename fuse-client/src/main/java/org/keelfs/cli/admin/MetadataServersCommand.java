@@ -5,6 +5,7 @@ import java.util.concurrent.Callable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
+import org.keelfs.cli.session.AdminOptions;
 import org.keelfs.report.ClusterReport;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;

@@ -10,6 +10,8 @@ import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.TerminalLine;
+import org.keelfs.cli.session.AdminOptions;
+import org.keelfs.cli.session.UnitOptions;
 import org.keelfs.model.NodeId;
 import org.keelfs.report.ClusterReport;
 import org.keelfs.report.Units;

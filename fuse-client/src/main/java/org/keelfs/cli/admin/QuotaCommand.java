@@ -9,6 +9,8 @@ import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
+import org.keelfs.cli.session.AdminOptions;
+import org.keelfs.cli.session.UnitOptions;
 import org.keelfs.report.QuotaReport;
 import org.keelfs.report.Units;
 import org.keelfs.wire.proto.QuotaProto.SetQuotaRequest;

@@ -9,6 +9,7 @@ import org.keelfs.base.Printable;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
+import org.keelfs.cli.session.AdminOptions;
 import org.keelfs.report.ClusterReport;
 import org.keelfs.report.Units;
 import picocli.CommandLine.Command;

@@ -9,10 +9,10 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import org.keelfs.cli.admin.AdminConnection;
 import org.keelfs.cli.host.Launcher;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.session.AdminConnection;
 
 /**
  * The processes of a local cluster, which go on when this command ends. Their ids are in files.

@@ -15,6 +15,7 @@ import org.keelfs.cli.host.LoginFiles;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.session.ClientSettings;
 import org.keelfs.client.mount.Mount;
 import org.keelfs.client.mount.MountConfig;
 import org.keelfs.config.ConfigFile;
@@ -108,7 +109,7 @@ public final class MountCommand implements Callable<Integer> {
      * An upgrade replaces the jars below a running mount. Open ones stay as they were. The search
      * for a name that does not exist opens all of them.
      */
-    static void openAllJars() {
+    public static void openAllJars() {
         var _ = MountCommand.class.getClassLoader().getResource("no/such/name");
     }
 

@@ -1,4 +1,4 @@
-/** Commands that mount a volume, or use it without a mount. */
+/** Commands that mount a volume, and watch or export a mount. */
 @NullMarked
 package org.keelfs.cli.mount;
 

@@ -7,7 +7,7 @@ import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.NoSuchFileException;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.cli.transfer.TransferException;
+import org.keelfs.client.transfer.TransferException;
 import org.keelfs.config.ConfigException;
 import org.keelfs.rpc.RpcException;
 

@@ -3,7 +3,7 @@ package org.keelfs.cli.output;
 import java.io.IOException;
 import java.nio.file.Path;
 import org.keelfs.base.Printable;
-import org.keelfs.cli.transfer.ProgressLine;
+import org.keelfs.client.transfer.ProgressLine;
 
 /**
  * One line on standard error that is written again and again. Shows nothing when standard error is

@@ -10,7 +10,7 @@ import java.util.function.LongConsumer;
 import org.keelfs.base.BoundedMap;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.cli.mount.VolumeSession;
+import org.keelfs.cli.session.VolumeSession;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.pack.Packer;

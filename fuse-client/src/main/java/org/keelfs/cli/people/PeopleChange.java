@@ -1,9 +1,9 @@
 package org.keelfs.cli.people;
 
 import java.util.concurrent.Callable;
-import org.keelfs.cli.admin.AdminOptions;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.session.AdminOptions;
 import org.keelfs.wire.proto.PeopleProto.ChangePeopleRequest;
 import org.keelfs.wire.proto.PeopleProto.PeopleAction;
 import picocli.CommandLine.Mixin;

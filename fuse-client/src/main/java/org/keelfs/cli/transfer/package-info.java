@@ -1,4 +1,6 @@
-/** The commands {@code export}, {@code import} and {@code batch}: whole trees, without a mount. */
+/**
+ * The commands {@code export}, {@code import}, {@code restore}, {@code versions} and {@code batch}.
+ */
 @NullMarked
 package org.keelfs.cli.transfer;
 

@@ -13,7 +13,7 @@ import org.keelfs.client.cache.PrefetchWindow.Need;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
-import org.keelfs.namespace.EntryRow;
+import org.keelfs.schema.EntryRow;
 
 /**
  * Entries of one directory that a lease allows to cache: some names with their inodes, some names

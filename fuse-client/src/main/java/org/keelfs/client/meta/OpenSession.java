@@ -2,7 +2,7 @@ package org.keelfs.client.meta;
 
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.keelfs.model.SessionRights;
-import org.keelfs.namespace.InodePool;
+import org.keelfs.schema.InodePool;
 import org.keelfs.wire.RightsCodec;
 import org.keelfs.wire.proto.MetadataProto.InodePoolValue;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;

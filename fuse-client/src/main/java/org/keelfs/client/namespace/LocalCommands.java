@@ -13,16 +13,16 @@ import org.keelfs.model.SessionRights;
 import org.keelfs.namespace.CommandOutcome;
 import org.keelfs.namespace.CommandQueue;
 import org.keelfs.namespace.CreateCommand;
-import org.keelfs.namespace.InodePool;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.Origin;
 import org.keelfs.namespace.PinCommand;
 import org.keelfs.namespace.RenameCommand;
-import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.SetAttributesCommand;
-import org.keelfs.namespace.VolumeRow;
 import org.keelfs.namespace.WriteBackCommand;
+import org.keelfs.schema.InodePool;
+import org.keelfs.schema.SessionRow;
+import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.CommandCodec;
 
 /**

@@ -18,19 +18,19 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.model.SessionId;
-import org.keelfs.namespace.ChunkMapEntry;
-import org.keelfs.namespace.ChunkRow;
-import org.keelfs.namespace.Counter;
-import org.keelfs.namespace.EntryRow;
-import org.keelfs.namespace.GarbageRow;
-import org.keelfs.namespace.InodeRow;
-import org.keelfs.namespace.NamespaceTables;
-import org.keelfs.namespace.PackTables;
-import org.keelfs.namespace.RemovalRow;
-import org.keelfs.namespace.SessionRow;
-import org.keelfs.namespace.VolumeRow;
-import org.keelfs.namespace.XattrRow;
 import org.keelfs.namespace.Xattrs;
+import org.keelfs.schema.ChunkMapEntry;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.EntryRow;
+import org.keelfs.schema.GarbageRow;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.NamespaceTables;
+import org.keelfs.schema.PackTables;
+import org.keelfs.schema.RemovalRow;
+import org.keelfs.schema.SessionRow;
+import org.keelfs.schema.VolumeRow;
+import org.keelfs.schema.XattrRow;
 
 /**
  * The tables as far as this mount knows them under its leases, for one run of commands. A read of

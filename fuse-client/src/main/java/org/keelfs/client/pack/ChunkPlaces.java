@@ -2,7 +2,7 @@ package org.keelfs.client.pack;
 
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.namespace.PackRow;
+import org.keelfs.schema.PackRow;
 
 /**
  * Where the bytes of a chunk are. A chunk that was written after its packing has both replicas and

@@ -17,12 +17,12 @@ import org.keelfs.client.quorum.NodeAnswer;
 import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
 import org.keelfs.model.Stripes;
-import org.keelfs.namespace.Fragment;
 import org.keelfs.parity.Parity;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.StampRun;
 import org.keelfs.register.ValueRun;
+import org.keelfs.schema.Fragment;
 
 /**
  * Reads of rows from some fragments of a pack, at most one for each. Sets of fragments are bit

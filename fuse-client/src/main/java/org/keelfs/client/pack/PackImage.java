@@ -9,7 +9,7 @@ import java.security.MessageDigest;
 import java.util.BitSet;
 import org.keelfs.crypto.Sha256;
 import org.keelfs.model.SectorRun;
-import org.keelfs.namespace.PackForm;
+import org.keelfs.schema.PackForm;
 
 /**
  * Memory for one chunk while it is packed. It has the plain sectors first, and then the stream. It

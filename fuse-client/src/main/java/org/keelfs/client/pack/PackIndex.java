@@ -8,7 +8,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.crypto.Sha256;
 import org.keelfs.model.SectorRun;
-import org.keelfs.namespace.PackForm;
+import org.keelfs.schema.PackForm;
 
 /**
  * The end of a pack's stream: it tells where each block is. Immutable.

@@ -20,11 +20,11 @@ import org.keelfs.crypto.Sha256;
 import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
 import org.keelfs.model.Stripes;
-import org.keelfs.namespace.Fragment;
 import org.keelfs.parity.FragmentLabel;
 import org.keelfs.parity.Parity;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
+import org.keelfs.schema.Fragment;
 
 /** Encrypts a stream, adds the parity, and stores all fragments durably. Confined to one thread. */
 final class PackWriter {

@@ -16,7 +16,7 @@ import org.keelfs.crypto.VolumeKeys;
 import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
 import org.keelfs.model.Stripes;
-import org.keelfs.namespace.PackForm;
+import org.keelfs.schema.PackForm;
 
 /**
  * Reads and decrypts sectors of a pack's stream. A fragment that is silent, damaged or has a wrong

@@ -16,7 +16,6 @@ import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.namespace.CreateCommand;
-import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.LinkCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.PinCommand;
@@ -26,6 +25,7 @@ import org.keelfs.namespace.SetAttributesCommand;
 import org.keelfs.namespace.SetXattrCommand;
 import org.keelfs.namespace.UnlinkCommand;
 import org.keelfs.namespace.WriteBackCommand;
+import org.keelfs.schema.InodeRow;
 
 /** Random histories of {@link WriterModel}; {@code -Dkeelfs.seeds=N} runs more of them. */
 class LocalModelTest {

@@ -28,18 +28,18 @@ import org.keelfs.namespace.CommandQueue;
 import org.keelfs.namespace.CommandQueue.Batch;
 import org.keelfs.namespace.CommandQueue.Item;
 import org.keelfs.namespace.CreateCommand;
-import org.keelfs.namespace.EntryRow;
-import org.keelfs.namespace.InodePool;
-import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.Origin;
 import org.keelfs.namespace.PinCommand;
 import org.keelfs.namespace.RootDirectory;
-import org.keelfs.namespace.SessionRow;
-import org.keelfs.namespace.Tables;
-import org.keelfs.namespace.VolumeRow;
-import org.keelfs.namespace.XattrRow;
+import org.keelfs.schema.EntryRow;
+import org.keelfs.schema.InodePool;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.SessionRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeRow;
+import org.keelfs.schema.XattrRow;
 import org.keelfs.tables.StoredTables;
 
 /**

@@ -21,7 +21,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.crypto.Sha256;
 import org.keelfs.model.ErasureCode;
 import org.keelfs.model.SectorRun;
-import org.keelfs.namespace.PackForm;
+import org.keelfs.schema.PackForm;
 
 final class PackImageTest {
     private static final int SECTOR = SectorRun.SECTOR_BYTES;

@@ -29,9 +29,7 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.CommandOutcome;
-import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.CreateCommand;
-import org.keelfs.namespace.EntryRow;
 import org.keelfs.namespace.LinkCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.NamespaceReads;
@@ -42,11 +40,13 @@ import org.keelfs.namespace.RenameCommand;
 import org.keelfs.namespace.RootDirectory;
 import org.keelfs.namespace.SetAttributesCommand;
 import org.keelfs.namespace.SetXattrCommand;
-import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.UnlinkCommand;
-import org.keelfs.namespace.VolumeRow;
 import org.keelfs.namespace.WriteBackCommand;
-import org.keelfs.namespace.XattrRow;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.EntryRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeRow;
+import org.keelfs.schema.XattrRow;
 import org.keelfs.tables.StoredTables;
 
 /**

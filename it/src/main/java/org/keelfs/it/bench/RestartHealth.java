@@ -12,10 +12,10 @@ import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.ReplicaSet;
-import org.keelfs.namespace.ChunkRow;
-import org.keelfs.namespace.Counter;
-import org.keelfs.namespace.NodeRow;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.NodeRow;
+import org.keelfs.schema.Tables;
 
 /**
  * Measures how soon a restarted metadata server knows the health of many chunks, for scripts/scale:

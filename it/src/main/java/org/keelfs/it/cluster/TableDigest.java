@@ -6,7 +6,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.zip.CRC32C;
-import org.keelfs.namespace.NodeRow;
+import org.keelfs.schema.NodeRow;
 import org.keelfs.tables.Family;
 import org.keelfs.tables.KeySpace;
 import org.keelfs.tables.StoredTables;

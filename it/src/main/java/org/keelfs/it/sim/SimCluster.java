@@ -11,8 +11,8 @@ import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SectorRun;
 import org.keelfs.model.SessionId;
-import org.keelfs.namespace.ChunkRow;
 import org.keelfs.register.RoundTimes;
+import org.keelfs.schema.ChunkRow;
 
 /**
  * One run: nodes, clients and a metadata model under faults from a seed, then healed. Safety is

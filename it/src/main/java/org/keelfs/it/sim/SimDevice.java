@@ -5,12 +5,12 @@ import org.keelfs.base.InvariantViolation;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
-import org.keelfs.namespace.ChunkRow;
-import org.keelfs.namespace.PackRow;
 import org.keelfs.namespace.Packs;
-import org.keelfs.namespace.Tables;
 import org.keelfs.register.UncoveredSectors;
 import org.keelfs.register.ValueRun;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.PackRow;
+import org.keelfs.schema.Tables;
 
 /** The state of the file in the tables and at the nodes, for the checks of a run. */
 record SimDevice(SimCluster cluster, Tables tables, InodeId file) {

@@ -8,10 +8,10 @@ import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.SectorRun;
-import org.keelfs.namespace.Fragment;
 import org.keelfs.register.Membership;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
+import org.keelfs.schema.Fragment;
 
 /**
  * Reads and writes fragments over the simulated network.

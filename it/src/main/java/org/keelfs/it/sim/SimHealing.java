@@ -7,7 +7,6 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SessionId;
-import org.keelfs.namespace.ChunkRow;
 import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.ChunkGrant.Mode;
 import org.keelfs.register.CounterSource;
@@ -21,6 +20,7 @@ import org.keelfs.register.StampRun;
 import org.keelfs.register.WholeChunk;
 import org.keelfs.replicaset.CatchUp;
 import org.keelfs.replicaset.ReplicaPull;
+import org.keelfs.schema.ChunkRow;
 
 /**
  * Drives changes of the replica set, as the metadata server's healer does. Gives up waiting at

@@ -2,11 +2,11 @@ package org.keelfs.it.sim;
 
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
-import org.keelfs.namespace.ChunkRow;
 import org.keelfs.register.ChunkSession;
 import org.keelfs.register.Hint;
 import org.keelfs.register.Membership;
 import org.keelfs.register.WholeChunk;
+import org.keelfs.schema.ChunkRow;
 
 /**
  * The metadata server's answer to a client about the chunk.

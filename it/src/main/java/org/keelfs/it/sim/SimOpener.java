@@ -9,7 +9,6 @@ import org.keelfs.base.Errno;
 import org.keelfs.layout.ChunkWant;
 import org.keelfs.layout.ChunkWant.Use;
 import org.keelfs.model.NodeId;
-import org.keelfs.namespace.ChunkRow;
 import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.ChunkGrant.Mode;
 import org.keelfs.register.ChunkSession;
@@ -17,6 +16,7 @@ import org.keelfs.register.Membership;
 import org.keelfs.register.SealOutcome;
 import org.keelfs.register.SealPlan;
 import org.keelfs.register.WholeChunk;
+import org.keelfs.schema.ChunkRow;
 
 /** The chunk as a {@link SimClient} knows it. Opens the chunk as client.quorum does. */
 final class SimOpener {

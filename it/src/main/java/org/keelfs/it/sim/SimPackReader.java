@@ -7,9 +7,9 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.it.sim.SimPackCounts.PackCase;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SectorRun;
-import org.keelfs.namespace.PackRow;
 import org.keelfs.register.UncoveredSectors;
 import org.keelfs.register.ValueRun;
+import org.keelfs.schema.PackRow;
 
 /** Completes the reads of a client from the pack below a chunk, as client.pack does. */
 final class SimPackReader {

@@ -5,11 +5,11 @@ import java.util.Optional;
 import java.util.stream.IntStream;
 import org.keelfs.layout.PackDraft;
 import org.keelfs.model.SectorRun;
-import org.keelfs.namespace.PackForm;
 import org.keelfs.register.ChunkSession;
 import org.keelfs.register.ReadOutcome;
 import org.keelfs.register.ReadRound;
 import org.keelfs.register.ReadRound.FirstAsked;
+import org.keelfs.schema.PackForm;
 
 /**
  * Packs one chunk in the steps of client.pack's Packer. The packer holds no lease, pauses between

@@ -22,14 +22,14 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionRights;
-import org.keelfs.namespace.ChunkRow;
-import org.keelfs.namespace.Fragment;
-import org.keelfs.namespace.PackForm;
-import org.keelfs.namespace.PackRow;
 import org.keelfs.namespace.Packs;
-import org.keelfs.namespace.Tables;
 import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.ValueRun;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.Fragment;
+import org.keelfs.schema.PackForm;
+import org.keelfs.schema.PackRow;
+import org.keelfs.schema.Tables;
 
 /**
  * Drives the metadata server's rules for packs: drafts, commits, reports of nodes, and rebuilds.

@@ -13,8 +13,6 @@ import org.keelfs.model.ErasureCode;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
-import org.keelfs.namespace.ChunkRow;
-import org.keelfs.namespace.Tables;
 import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.ChunkSession;
 import org.keelfs.register.CopySeal;
@@ -37,6 +35,8 @@ import org.keelfs.register.WriteOutcome;
 import org.keelfs.register.WriteRound;
 import org.keelfs.replicaset.CatchUp;
 import org.keelfs.replicaset.ReplicaPull;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.Tables;
 
 /**
  * Makes the product's state machines for a simulated cluster. A mutant returns a broken subclass or

@@ -8,7 +8,6 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
 import org.keelfs.it.sim.SimSnapshotCounts.SnapshotCase;
 import org.keelfs.layout.ChunkWant;
-import org.keelfs.namespace.ChunkRow;
 import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.ChunkSession;
 import org.keelfs.register.ReadOutcome;
@@ -18,6 +17,7 @@ import org.keelfs.register.SharedWriteRound;
 import org.keelfs.register.StaleEpoch;
 import org.keelfs.register.ValueRun;
 import org.keelfs.register.WriteOutcome;
+import org.keelfs.schema.ChunkRow;
 
 /**
  * One chunk of a shared device at one of its hosts (R8). A host has no lease and no cache. Only an

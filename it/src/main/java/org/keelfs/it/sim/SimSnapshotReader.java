@@ -12,8 +12,6 @@ import org.keelfs.layout.ChunkWant;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.SessionId;
-import org.keelfs.namespace.ChunkRow;
-import org.keelfs.namespace.SnapshotRow;
 import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.ChunkSession;
 import org.keelfs.register.ReadOutcome;
@@ -21,6 +19,8 @@ import org.keelfs.register.ReadRound;
 import org.keelfs.register.SealOutcome;
 import org.keelfs.register.SealPlan;
 import org.keelfs.register.ValueRun;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.SnapshotRow;
 
 /**
  * The reads of a client in the snapshots of the volume. It keeps each layout until a read fails,

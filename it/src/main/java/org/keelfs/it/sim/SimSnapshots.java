@@ -13,13 +13,13 @@ import org.keelfs.layout.ChunkAnswer;
 import org.keelfs.metadata.snapshot.CreateSnapshotCommand;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.SessionId;
-import org.keelfs.namespace.ChunkRow;
-import org.keelfs.namespace.SessionRow;
-import org.keelfs.namespace.SnapshotRow;
-import org.keelfs.namespace.SnapshotTables;
 import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.SealOutcome;
 import org.keelfs.register.SealPlan;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.SessionRow;
+import org.keelfs.schema.SnapshotRow;
+import org.keelfs.schema.SnapshotTables;
 
 /**
  * Makes and deletes snapshots of the volume, in the steps of the metadata server's SnapshotMaker

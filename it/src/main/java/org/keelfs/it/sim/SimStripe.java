@@ -11,7 +11,7 @@ import org.keelfs.base.Invariant;
 import org.keelfs.crypto.Sha256;
 import org.keelfs.model.ErasureCode;
 import org.keelfs.model.SectorRun;
-import org.keelfs.namespace.PackRow;
+import org.keelfs.schema.PackRow;
 
 /**
  * The contents of a pack under the code 2+1. Each sector is a number of 16 bits, and each fragment

@@ -49,7 +49,9 @@ final class ArchitectureTest {
                     "layout..",
                     "lock..",
                     "replicaset..",
+                    "schema",
                     "namespace..",
+                    "access",
                     "replication..");
 
     /** Composition roots: the packages that wire a process together, and the command line. */
@@ -73,6 +75,11 @@ final class ArchitectureTest {
         }
 
         @Test
+        void theSchemaKnowsNoCommand() {
+            uses("schema", "base..", "model..", "register..");
+        }
+
+        @Test
         void machinesImportBaseModelAndEachOther() {
             for (String machine : STATE_MACHINES) {
                 var allowed =
@@ -85,6 +92,7 @@ final class ArchitectureTest {
                                         "layout..",
                                         "lock..",
                                         "replicaset..",
+                                        "schema",
                                         "namespace.."));
                 if (machine.endsWith(".replication..")) {
                     allowed.add("tables.."); // The replicated log carries encoded rows.
@@ -178,7 +186,7 @@ final class ArchitectureTest {
         @Test
         void theProcessesDoNotImportEachOther() {
             String[] client = packages("client..", "fuse..", "nbd", "cli..");
-            String[] server = packages("metadata..", "layout..");
+            String[] server = packages("metadata..", "layout..", "access");
             apart(packages("node.."), server);
             apart(packages("node.."), client);
             apart(server, client);
@@ -208,6 +216,7 @@ final class ArchitectureTest {
                             "node..",
                             "metadata..",
                             "layout..",
+                            "access",
                             "client..",
                             "fuse..",
                             "nbd",
@@ -399,19 +408,33 @@ final class ArchitectureTest {
         void commandsUseTheHostAndTheOutput() {
             usesSiblings("cli", "output");
             usesSiblings("cli", "host", "output");
-            usesSiblings("cli", "admin", "host", "output");
-            usesSiblings("cli", "mount", "admin", "host", "output");
-            usesSiblings("cli", "pack", "mount", "admin", "host", "output");
-            usesSiblings("cli", "transfer", "mount", "admin", "host", "output");
-            usesSiblings("cli", "cluster", "admin", "host", "output");
+            usesSiblings("cli", "session", "host", "output");
+            for (String name : List.of("volume", "mount", "pack", "snapshot", "transfer")) {
+                usesSiblings("cli", name, "session", "host", "output");
+            }
+            usesSiblings("cli", "admin", "volume", "session", "host", "output");
+            usesSiblings("cli", "files", "pack", "session", "host", "output");
+            usesSiblings("cli", "block", "mount", "session", "host", "output");
+            usesSiblings("cli", "cluster", "admin", "volume", "session", "host", "output");
+        }
+
+        @Test
+        void noLibraryKnowsTheCommandLine() {
+            only(ROOT + "cli..", "cli..");
         }
     }
 
     @Nested
     final class Server {
         @Test
-        void onlyTheRootKnowsTheServices() {
-            only(ROOT + "metadata.service", "metadata", "metadata.service");
+        void onlyTheRootAndFeaturesKnowTheServices() {
+            only(
+                    ROOT + "metadata.service",
+                    "metadata",
+                    "metadata.service",
+                    "metadata.admin",
+                    "metadata.pack",
+                    "metadata.quota");
         }
 
         @Test
@@ -462,8 +485,8 @@ final class ArchitectureTest {
         }
 
         @Test
-        void picocliAndTarStayInTheCommandLine() {
-            only("org.apache.commons.compress..", "cli.transfer");
+        void picocliAndTarStayInTheirPackages() {
+            only("org.apache.commons.compress..", "client.transfer");
             only("picocli..", "cli..");
         }
     }

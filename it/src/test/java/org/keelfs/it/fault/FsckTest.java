@@ -25,10 +25,10 @@ import org.keelfs.metadata.log.LocalLog;
 import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
-import org.keelfs.namespace.EntryRow;
-import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.RowRepair;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.EntryRow;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.Tables;
 
 /** {@code keelfs fsck} on a cluster that works, that was damaged, and that has lost nodes. */
 @Tag(Tags.EXTENDED)

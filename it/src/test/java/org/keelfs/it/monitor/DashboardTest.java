@@ -39,7 +39,7 @@ import org.keelfs.it.cluster.StoreDamage;
 import org.keelfs.it.cluster.Tags;
 import org.keelfs.metadata.store.RocksStore;
 import org.keelfs.metadata.store.StoreBudget;
-import org.keelfs.namespace.MonitorTables.SpacePoint;
+import org.keelfs.schema.MonitorTables.SpacePoint;
 import org.openqa.selenium.Keys;
 
 /**

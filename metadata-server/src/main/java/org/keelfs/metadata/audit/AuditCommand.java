@@ -11,7 +11,7 @@ import org.keelfs.audit.AuditStamp;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.Tables;
 import org.keelfs.wire.proto.AuditProto.AuditEvent;
 import org.keelfs.wire.proto.AuditProto.AuditRecord;
 

@@ -7,12 +7,12 @@ import org.keelfs.audit.AuditCheck;
 import org.keelfs.audit.AuditSearch;
 import org.keelfs.base.Futures;
 import org.keelfs.metadata.log.MetadataLog;
-import org.keelfs.namespace.AuditTables;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.schema.AuditTables;
 import org.keelfs.wire.proto.AuditProto.AuditReadRequest;
 import org.keelfs.wire.proto.AuditProto.AuditVerifyRequest;
 

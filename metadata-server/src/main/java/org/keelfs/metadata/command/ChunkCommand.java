@@ -4,8 +4,8 @@ import java.util.List;
 import java.util.Optional;
 import org.keelfs.layout.ChunkChange;
 import org.keelfs.metadata.log.MetadataCommand;
-import org.keelfs.namespace.ChunkRow;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.Tables;
 
 /** Changes of chunks in one record. Answers each chunk, or nothing where a change came too late. */
 public record ChunkCommand(List<ChunkChange> changes)

@@ -2,7 +2,7 @@ package org.keelfs.metadata.command;
 
 import org.keelfs.model.SessionRights;
 import org.keelfs.namespace.IssuedCommand;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.Tables;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
 
 /** Sees the commands of one batch on the leader, while they are applied. Changes no row. */

@@ -4,14 +4,14 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.metadata.log.MetadataCommand;
-import org.keelfs.namespace.Counter;
-import org.keelfs.namespace.QuotaAccount;
-import org.keelfs.namespace.QuotaRow;
 import org.keelfs.namespace.RootDirectory;
-import org.keelfs.namespace.Tables;
-import org.keelfs.namespace.Usage;
-import org.keelfs.namespace.VolumeOwner;
-import org.keelfs.namespace.VolumeRow;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.QuotaAccount;
+import org.keelfs.schema.QuotaRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.Usage;
+import org.keelfs.schema.VolumeOwner;
+import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.MessageLimits;
 
 /**

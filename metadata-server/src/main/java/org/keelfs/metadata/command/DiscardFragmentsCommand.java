@@ -2,8 +2,8 @@ package org.keelfs.metadata.command;
 
 import java.util.List;
 import org.keelfs.metadata.log.MetadataCommand;
-import org.keelfs.namespace.Fragment;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.Fragment;
+import org.keelfs.schema.Tables;
 
 /** Makes fragments garbage that no pack has got, and none will. Answers their number. */
 public record DiscardFragmentsCommand(List<Fragment> fragments)

@@ -1,8 +1,8 @@
 package org.keelfs.metadata.command;
 
 import org.keelfs.metadata.log.MetadataCommand;
-import org.keelfs.namespace.Counter;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.Tables;
 
 /** Draws ids of chunks for packs and fragments. Answers the first of them. */
 public record DrawIdsCommand(int count) implements MetadataCommand<Long> {

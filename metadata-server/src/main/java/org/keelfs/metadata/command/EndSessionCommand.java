@@ -4,9 +4,9 @@ import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.Evicted;
 import org.keelfs.namespace.Orphans;
-import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.Suspensions;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.SessionRow;
+import org.keelfs.schema.Tables;
 
 /**
  * Ends a session: deletes its answers and pins, and the inodes that only these pins kept alive, a
@@ -16,7 +16,8 @@ import org.keelfs.namespace.Tables;
 public record EndSessionCommand(SessionId session, boolean evicted)
         implements MetadataCommand<Boolean> {
     /**
-     * Pins and answers that one command deletes. {@link ReleaseSessionCommand} deletes the rest.
+     * Pins and answers that one command deletes. {@link
+     * org.keelfs.metadata.gc.ReleaseSessionCommand} deletes the rest.
      */
     public static final int ROWS_MAX = 512;
 

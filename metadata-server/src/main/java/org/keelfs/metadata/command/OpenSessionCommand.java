@@ -1,16 +1,16 @@
 package org.keelfs.metadata.command;
 
+import org.keelfs.access.QuotaBound;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.model.SessionId;
 import org.keelfs.model.SessionRights;
-import org.keelfs.namespace.Counter;
-import org.keelfs.namespace.InodePool;
-import org.keelfs.namespace.QuotaBound;
-import org.keelfs.namespace.SessionRow;
-import org.keelfs.namespace.Tables;
-import org.keelfs.namespace.VolumeRow;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.InodePool;
+import org.keelfs.schema.SessionRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeRow;
 
 /**
  * Opens a session. Refused with ENOENT when the volume does not exist. Synced before it is

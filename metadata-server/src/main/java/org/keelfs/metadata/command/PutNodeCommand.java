@@ -1,9 +1,9 @@
 package org.keelfs.metadata.command;
 
 import org.keelfs.metadata.log.MetadataCommand;
-import org.keelfs.namespace.Counter;
-import org.keelfs.namespace.NodeRow;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.NodeRow;
+import org.keelfs.schema.Tables;
 
 /** Records the row of a storage node. */
 public record PutNodeCommand(NodeRow row) implements MetadataCommand<NodeRow> {

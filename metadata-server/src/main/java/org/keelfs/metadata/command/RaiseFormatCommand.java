@@ -3,9 +3,9 @@ package org.keelfs.metadata.command;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataGroup;
 import org.keelfs.metadata.log.MetadataLog;
-import org.keelfs.namespace.Counter;
-import org.keelfs.namespace.MetadataFormat;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.MetadataFormat;
+import org.keelfs.schema.Tables;
 
 /** Allows rows of the newest format, for good. */
 public record RaiseFormatCommand() implements MetadataCommand<Boolean> {

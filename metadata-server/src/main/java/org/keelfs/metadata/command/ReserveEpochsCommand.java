@@ -3,7 +3,7 @@ package org.keelfs.metadata.command;
 import org.keelfs.layout.Epochs;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.Tables;
 
 /** Reserves a range of epochs, and answers the first one. */
 public record ReserveEpochsCommand() implements MetadataCommand<Long> {

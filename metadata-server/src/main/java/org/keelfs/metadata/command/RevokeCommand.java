@@ -4,9 +4,9 @@ import java.util.List;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.metadata.log.MetadataCommand;
-import org.keelfs.namespace.Counter;
-import org.keelfs.namespace.RevocationRow;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.RevocationRow;
+import org.keelfs.schema.Tables;
 import org.keelfs.wire.MessageLimits;
 
 /**

@@ -2,9 +2,9 @@ package org.keelfs.metadata.command;
 
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.model.InodeId;
-import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.Suspensions;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.Tables;
 
 /**
  * Stamps an inode before a session locks it ({@link Suspensions}). Answers whether the inode

@@ -3,7 +3,7 @@ package org.keelfs.metadata.command;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.Suspensions;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.Tables;
 
 /** {@link Suspensions#suspend}. */
 public record SuspendCommand(SessionId session, long epoch, long nowMs)

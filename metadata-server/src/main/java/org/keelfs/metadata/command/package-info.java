@@ -1,4 +1,7 @@
-/** Entries of the metadata log. Each command changes the tables all or nothing. */
+/**
+ * Changes of the tables that belong to no single feature: sessions, chunks and nodes. Each one
+ * applies all or nothing.
+ */
 @NullMarked
 package org.keelfs.metadata.command;
 

@@ -15,7 +15,7 @@ import org.keelfs.metadata.nodes.NodeNames;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.Tables;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

@@ -9,10 +9,10 @@ import java.util.function.LongSupplier;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
-import org.keelfs.namespace.ChunkRow;
-import org.keelfs.namespace.NodeSet;
-import org.keelfs.namespace.NodeSetWalk;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.NodeSet;
+import org.keelfs.schema.NodeSetWalk;
+import org.keelfs.schema.Tables;
 
 /**
  * The chunks that have a replica on some nodes, a page at a time. A chunk that moves meanwhile may

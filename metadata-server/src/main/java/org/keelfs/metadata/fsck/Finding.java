@@ -4,9 +4,9 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
-import org.keelfs.namespace.QuotaAccount;
 import org.keelfs.namespace.RowRepair;
 import org.keelfs.namespace.UsageRecount;
+import org.keelfs.schema.QuotaAccount;
 
 /**
  * A mistake that a check has found.

@@ -14,13 +14,13 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.audit.AuditPaths;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
-import org.keelfs.namespace.ChunkMapEntry;
-import org.keelfs.namespace.ChunkRow;
-import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.Packs;
-import org.keelfs.namespace.SnapshotRow;
-import org.keelfs.namespace.Tables;
-import org.keelfs.namespace.VolumeRow;
+import org.keelfs.schema.ChunkMapEntry;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.SnapshotRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeRow;
 
 /**
  * Finds the paths of inodes, as VOLUME:/DIRECTORY/NAME. A file does not know its directories, so

@@ -11,8 +11,8 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
 import org.keelfs.model.ChunkId;
-import org.keelfs.namespace.PackRow;
 import org.keelfs.namespace.Restores;
+import org.keelfs.schema.PackRow;
 
 /**
  * Compares the fragments at the nodes with the rows of their packs, and has bad ones rebuilt. A

@@ -3,10 +3,10 @@ package org.keelfs.metadata.fsck;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.SectorRun;
-import org.keelfs.namespace.Fragment;
-import org.keelfs.namespace.PackRow;
 import org.keelfs.register.Digest;
 import org.keelfs.register.SectorHash;
+import org.keelfs.schema.Fragment;
+import org.keelfs.schema.PackRow;
 import org.keelfs.wire.proto.InspectProto.ChunkFacts;
 
 /** A fragment as its node has it. */

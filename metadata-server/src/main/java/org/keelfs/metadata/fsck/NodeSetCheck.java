@@ -5,10 +5,10 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.function.Consumer;
 import org.keelfs.model.ChunkId;
-import org.keelfs.namespace.NodeSet;
-import org.keelfs.namespace.NodeSetEntry;
 import org.keelfs.namespace.RowRepair;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.NodeSet;
+import org.keelfs.schema.NodeSetEntry;
+import org.keelfs.schema.Tables;
 
 /** The part of {@link TableCheck} for the index and the counters by node set. */
 final class NodeSetCheck {

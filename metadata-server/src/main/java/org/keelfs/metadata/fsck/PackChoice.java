@@ -3,8 +3,8 @@ package org.keelfs.metadata.fsck;
 import java.util.Collections;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.namespace.ChunkRow;
 import org.keelfs.register.PackName;
+import org.keelfs.schema.ChunkRow;
 
 /** Decides whether a chunk of a restored row was packed since the copy. Pure. */
 final class PackChoice {

@@ -10,20 +10,20 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.layout.ChunkChange;
-import org.keelfs.metadata.command.RestoreStep;
 import org.keelfs.metadata.fsck.FragmentQuery.Depth;
 import org.keelfs.metadata.fsck.FragmentQuery.Held;
 import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.restore.RestoreStep;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
-import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.Chunks;
-import org.keelfs.namespace.Fragment;
-import org.keelfs.namespace.InodeRow;
-import org.keelfs.namespace.PackRow;
-import org.keelfs.namespace.Tables;
 import org.keelfs.parity.FragmentLabel;
 import org.keelfs.register.PackName;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.Fragment;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.PackRow;
+import org.keelfs.schema.Tables;
 import org.keelfs.wire.PackCodec;
 
 /**

@@ -7,12 +7,12 @@ import org.keelfs.base.Plural;
 import org.keelfs.metadata.fsck.Finding.Kind;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
-import org.keelfs.namespace.NodeSetEntry;
-import org.keelfs.namespace.PackRow;
-import org.keelfs.namespace.PackTables;
-import org.keelfs.namespace.PackTotals;
-import org.keelfs.namespace.PackedChunkRow;
 import org.keelfs.namespace.RowRepair;
+import org.keelfs.schema.NodeSetEntry;
+import org.keelfs.schema.PackRow;
+import org.keelfs.schema.PackTables;
+import org.keelfs.schema.PackTotals;
+import org.keelfs.schema.PackedChunkRow;
 
 /** The part of {@link TableCheck} for packs and packed chunks. */
 final class PackTableCheck {

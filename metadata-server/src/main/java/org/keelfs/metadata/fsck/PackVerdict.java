@@ -8,7 +8,7 @@ import org.keelfs.metadata.fsck.Finding.Kind;
 import org.keelfs.metadata.nodes.NodeNames;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
-import org.keelfs.namespace.PackRow;
+import org.keelfs.schema.PackRow;
 import org.keelfs.wire.proto.InspectProto.ChunkFacts;
 
 /**

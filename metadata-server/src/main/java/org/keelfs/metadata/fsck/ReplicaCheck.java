@@ -16,11 +16,11 @@ import java.util.stream.Collectors;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.SectorRun;
-import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.Chunks;
-import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.Restores;
-import org.keelfs.namespace.VolumeRow;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.VolumeRow;
 
 /**
  * Compares what the nodes have of each chunk, without reading its bytes. Programs write meanwhile,

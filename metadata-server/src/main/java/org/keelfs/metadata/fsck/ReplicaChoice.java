@@ -7,8 +7,8 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.ReplicaSet;
-import org.keelfs.namespace.ChunkRow;
 import org.keelfs.register.Digest;
+import org.keelfs.schema.ChunkRow;
 
 /** Chooses the replica set of a restored row from what the nodes have of its chunk. Pure. */
 final class ReplicaChoice {

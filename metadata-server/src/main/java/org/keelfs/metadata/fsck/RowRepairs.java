@@ -12,7 +12,7 @@ import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.RowRepair;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.Tables;
 
 /**
  * Applies repairs of the tables, one at a time. Mounts first give back their leases on what

@@ -9,8 +9,8 @@ import java.util.function.Consumer;
 import org.keelfs.base.Futures;
 import org.keelfs.metadata.nodes.NodeNames;
 import org.keelfs.model.NodeId;
-import org.keelfs.namespace.ChunkRow;
-import org.keelfs.namespace.Counter;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.Counter;
 import org.keelfs.wire.proto.InspectProto.ChunkFacts;
 
 /**

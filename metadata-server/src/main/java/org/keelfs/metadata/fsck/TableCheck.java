@@ -12,18 +12,18 @@ import org.keelfs.metadata.fsck.Finding.Kind;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
-import org.keelfs.namespace.ChunkMapEntry;
-import org.keelfs.namespace.ChunkRow;
-import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.EarlyChunks;
-import org.keelfs.namespace.EntryRow;
-import org.keelfs.namespace.InodeRow;
-import org.keelfs.namespace.NodeSetEntry;
-import org.keelfs.namespace.RemovalRow;
 import org.keelfs.namespace.RowRepair;
-import org.keelfs.namespace.SnapshotRow;
-import org.keelfs.namespace.Tables;
-import org.keelfs.namespace.VolumeRow;
+import org.keelfs.schema.ChunkMapEntry;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.EntryRow;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.NodeSetEntry;
+import org.keelfs.schema.RemovalRow;
+import org.keelfs.schema.SnapshotRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeRow;
 
 /**
  * Compares all rows of one consistent state of the tables. So changes meanwhile cause no finding.

@@ -9,9 +9,9 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.metadata.fsck.Finding.Kind;
 import org.keelfs.metadata.nodes.NodeNames;
 import org.keelfs.model.NodeId;
-import org.keelfs.namespace.ChunkRow;
 import org.keelfs.register.Digest;
 import org.keelfs.register.Hint;
+import org.keelfs.schema.ChunkRow;
 
 /**
  * The fault of the replicas of a chunk.

@@ -6,15 +6,12 @@ import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
-import org.keelfs.metadata.command.PassCarriesCommand;
-import org.keelfs.metadata.command.ReleaseSessionCommand;
-import org.keelfs.metadata.command.RemovalCommand;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
-import org.keelfs.namespace.SessionRow;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.SessionRow;
+import org.keelfs.schema.Tables;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

@@ -14,12 +14,12 @@ import org.keelfs.metadata.placement.FragmentChooser;
 import org.keelfs.metadata.placement.MoveChooser;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.ReplicaSet;
-import org.keelfs.namespace.ChunkRow;
-import org.keelfs.namespace.NodeSet;
-import org.keelfs.namespace.NodeSetCount;
-import org.keelfs.namespace.NodeSetWalk;
-import org.keelfs.namespace.PackRow;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.NodeSet;
+import org.keelfs.schema.NodeSetCount;
+import org.keelfs.schema.NodeSetWalk;
+import org.keelfs.schema.PackRow;
+import org.keelfs.schema.Tables;
 
 /**
  * One search for moves. A round begins with a count of the census, and sorts the replica sets by

@@ -23,8 +23,8 @@ import org.keelfs.metadata.placement.MoveChooser;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
-import org.keelfs.namespace.PackRow;
 import org.keelfs.namespace.Restores;
+import org.keelfs.schema.PackRow;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

@@ -4,11 +4,11 @@ import java.util.List;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.metadata.log.MetadataCommand;
-import org.keelfs.namespace.AuthorityTables;
-import org.keelfs.namespace.CertificateRow;
-import org.keelfs.namespace.HostRow;
-import org.keelfs.namespace.InvitationRow;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.AuthorityTables;
+import org.keelfs.schema.CertificateRow;
+import org.keelfs.schema.HostRow;
+import org.keelfs.schema.InvitationRow;
+import org.keelfs.schema.Tables;
 
 /**
  * Uses an invitation up, and records the certificates of its host, all or nothing. EAGAIN when the

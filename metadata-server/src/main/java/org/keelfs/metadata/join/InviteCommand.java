@@ -4,9 +4,9 @@ import java.util.concurrent.TimeUnit;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.metadata.log.MetadataCommand;
-import org.keelfs.namespace.AuthorityTables;
-import org.keelfs.namespace.InvitationRow;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.AuthorityTables;
+import org.keelfs.schema.InvitationRow;
+import org.keelfs.schema.Tables;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.wire.proto.MetadataProto.InviteRequest;
 

@@ -2,8 +2,8 @@ package org.keelfs.metadata.join;
 
 import java.util.List;
 import org.keelfs.metadata.log.MetadataCommand;
-import org.keelfs.namespace.CertificateRow;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.CertificateRow;
+import org.keelfs.schema.Tables;
 
 /** Records certificates. A row stays if its certificate is the later one. */
 record RecordCommand(List<CertificateRow> certificates) implements MetadataCommand<Boolean> {

@@ -9,8 +9,8 @@ import org.keelfs.crypto.Sha256;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.lease.LeaseState;
 import org.keelfs.model.InodeId;
-import org.keelfs.namespace.ChunkMapEntry;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.ChunkMapEntry;
+import org.keelfs.schema.Tables;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.LayoutWant;
 

@@ -20,10 +20,10 @@ import org.keelfs.lease.LeaseTable;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Leasable;
 import org.keelfs.model.SessionId;
-import org.keelfs.namespace.SessionRow;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.schema.SessionRow;
 
 /**
  * Runs the lease table, and carries out its effects in order after each input. Confined to the

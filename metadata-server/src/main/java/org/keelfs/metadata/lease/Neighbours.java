@@ -8,7 +8,7 @@ import org.keelfs.lease.LeaseNeed;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
-import org.keelfs.namespace.EntryRow;
+import org.keelfs.schema.EntryRow;
 
 /**
  * Says which leases a mount will need next. A mount that waits for the leases of two files in one

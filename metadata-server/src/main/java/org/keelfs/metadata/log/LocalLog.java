@@ -19,7 +19,7 @@ import org.keelfs.base.ThrottledLog;
 import org.keelfs.metadata.store.RocksStore;
 import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.metadata.store.StoreException;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.Tables;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

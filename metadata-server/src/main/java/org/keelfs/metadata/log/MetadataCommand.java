@@ -1,7 +1,7 @@
 package org.keelfs.metadata.log;
 
 import org.keelfs.base.FsException;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.Tables;
 
 /**
  * One record of the metadata log: a deterministic change of the tables, all or nothing.

@@ -5,7 +5,7 @@ import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.Tables;
 
 /**
  * The log behind the namespace. Thread-safe. A power cut may lose a suffix of the unsynced records,

@@ -5,8 +5,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import org.keelfs.namespace.MonitorTables.SentAlert;
 import org.keelfs.report.Concern;
+import org.keelfs.schema.MonitorTables.SentAlert;
 
 /**
  * Decides when an alert is sent: once when a matter has lasted for its time, and once when it is

@@ -7,10 +7,10 @@ import java.util.concurrent.TimeUnit;
 import org.keelfs.audit.AuditChains;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
-import org.keelfs.namespace.MonitorTables.SentAlert;
-import org.keelfs.namespace.MonitorTables.SpacePoint;
-import org.keelfs.namespace.Tables;
 import org.keelfs.report.Concern;
+import org.keelfs.schema.MonitorTables.SentAlert;
+import org.keelfs.schema.MonitorTables.SpacePoint;
+import org.keelfs.schema.Tables;
 
 /**
  * Reads and writes the rows of the monitor. A change is durable on return, or throws a {@link

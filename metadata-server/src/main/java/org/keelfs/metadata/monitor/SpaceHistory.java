@@ -3,7 +3,7 @@ package org.keelfs.metadata.monitor;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalDouble;
-import org.keelfs.namespace.MonitorTables.SpacePoint;
+import org.keelfs.schema.MonitorTables.SpacePoint;
 
 /**
  * Used and total space of all storage nodes, once an hour, in rows. The history says when the

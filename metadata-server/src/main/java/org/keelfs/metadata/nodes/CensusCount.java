@@ -15,15 +15,15 @@ import org.keelfs.metadata.placement.MoveChooser;
 import org.keelfs.metadata.placement.Spread;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
-import org.keelfs.namespace.Fragment;
-import org.keelfs.namespace.NodeSet;
-import org.keelfs.namespace.NodeSetCount;
-import org.keelfs.namespace.NodeSetEntry;
-import org.keelfs.namespace.NodeSetTables;
-import org.keelfs.namespace.PackRow;
-import org.keelfs.namespace.PackTables;
-import org.keelfs.namespace.Tables;
 import org.keelfs.register.NonVoting;
+import org.keelfs.schema.Fragment;
+import org.keelfs.schema.NodeSet;
+import org.keelfs.schema.NodeSetCount;
+import org.keelfs.schema.NodeSetEntry;
+import org.keelfs.schema.NodeSetTables;
+import org.keelfs.schema.PackRow;
+import org.keelfs.schema.PackTables;
+import org.keelfs.schema.Tables;
 
 /**
  * One count of {@link ReplicaCensus}, from one consistent state. The count reads the counters by

@@ -12,11 +12,11 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.SessionId;
-import org.keelfs.namespace.ChunkMapEntry;
-import org.keelfs.namespace.ChunkRow;
-import org.keelfs.namespace.InodeRow;
-import org.keelfs.namespace.NodeRow;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.ChunkMapEntry;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.NodeRow;
+import org.keelfs.schema.Tables;
 import org.keelfs.wire.proto.MetadataProto.MissedWrite;
 import org.keelfs.wire.proto.MetadataProto.MountReport;
 

@@ -4,7 +4,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.keelfs.model.NodeId;
-import org.keelfs.namespace.NodeRow;
+import org.keelfs.schema.NodeRow;
 
 /**
  * The names of storage nodes in messages and logs.

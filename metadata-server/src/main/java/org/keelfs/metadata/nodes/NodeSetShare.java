@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.function.Predicate;
 import org.keelfs.metadata.placement.Candidate;
 import org.keelfs.model.NodeId;
-import org.keelfs.namespace.NodeSet;
+import org.keelfs.schema.NodeSet;
 
 /**
  * Chunks or packs of the same node set that are equally healthy.

@@ -9,7 +9,7 @@ import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.model.IdRanges;
 import org.keelfs.model.SessionRights;
 import org.keelfs.model.VolumeRole;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.Tables;
 import org.keelfs.wire.proto.PeopleProto.ChangePeopleRequest;
 
 /**

@@ -6,10 +6,10 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.SessionRights;
-import org.keelfs.namespace.HostRow;
-import org.keelfs.namespace.PersonRow;
-import org.keelfs.namespace.Tables;
-import org.keelfs.namespace.VolumeRow;
+import org.keelfs.schema.HostRow;
+import org.keelfs.schema.PersonRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeRow;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
 

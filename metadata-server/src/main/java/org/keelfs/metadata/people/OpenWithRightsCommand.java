@@ -6,8 +6,8 @@ import org.keelfs.base.FsException;
 import org.keelfs.metadata.command.OpenSessionCommand;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.model.SessionRights;
-import org.keelfs.namespace.Tables;
-import org.keelfs.namespace.VolumeRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeRow;
 import org.keelfs.security.tls.PeerIdentity;
 
 /**

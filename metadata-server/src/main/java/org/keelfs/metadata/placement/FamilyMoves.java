@@ -6,7 +6,7 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.ReplicaSet;
-import org.keelfs.namespace.ChunkRow;
+import org.keelfs.schema.ChunkRow;
 
 /**
  * The families that rebalancing has begun to move. A family is a chunk and its copies. They share

@@ -13,10 +13,10 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.ErasureCode;
 import org.keelfs.model.NodeId;
-import org.keelfs.namespace.Fragment;
-import org.keelfs.namespace.NodeSet;
-import org.keelfs.namespace.PackForm;
-import org.keelfs.namespace.PackRow;
+import org.keelfs.schema.Fragment;
+import org.keelfs.schema.NodeSet;
+import org.keelfs.schema.PackForm;
+import org.keelfs.schema.PackRow;
 
 /**
  * Decides which fragment of a pack is rebuilt next, how soon, and on which node. Pure: a new object

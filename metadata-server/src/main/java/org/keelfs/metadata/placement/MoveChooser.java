@@ -10,7 +10,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
-import org.keelfs.namespace.ChunkRow;
+import org.keelfs.schema.ChunkRow;
 
 /**
  * Decides which chunks have a replica that must move, which of them is the most urgent one, and

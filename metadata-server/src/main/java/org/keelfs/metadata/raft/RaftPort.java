@@ -21,10 +21,10 @@ import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.keelfs.base.AtomicFile;
 import org.keelfs.base.StallWatch;
-import org.keelfs.namespace.MetadataFormat;
 import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.schema.MetadataFormat;
 import org.keelfs.wire.proto.MetadataProto.RaftReply;
 import org.keelfs.wire.proto.MetadataProto.RaftRequest;
 

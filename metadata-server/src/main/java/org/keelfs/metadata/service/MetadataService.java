@@ -4,6 +4,7 @@ import java.util.Set;
 import java.util.concurrent.Executor;
 import org.keelfs.base.FsException;
 import org.keelfs.metadata.lease.LeaseDriver;
+import org.keelfs.metadata.log.CallAnswers;
 import org.keelfs.metadata.nodes.NodeArrival;
 import org.keelfs.metadata.restore.LogMarks;
 import org.keelfs.rpc.RpcException;

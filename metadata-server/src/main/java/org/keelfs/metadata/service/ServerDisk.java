@@ -31,12 +31,12 @@ public final class ServerDisk {
         this.reserveBytes = reserveBytes;
     }
 
-    long totalBytes() {
+    public long totalBytes() {
         return totalBytes;
     }
 
     /** Free bytes without the reserve. */
-    long freeBytes() {
+    public long freeBytes() {
         return Math.max(0, usableBytes() - reserveBytes);
     }
 

@@ -8,6 +8,11 @@ import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.access.CommandGate;
+import org.keelfs.access.QuotaBound;
+import org.keelfs.access.Reach;
+import org.keelfs.access.SessionPermissions;
+import org.keelfs.access.SessionPermissions.Use;
 import org.keelfs.base.Errno;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.metadata.audit.AuditSink;
@@ -17,17 +22,12 @@ import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 import org.keelfs.model.VolumeRole;
-import org.keelfs.namespace.CommandGate;
-import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.EarlyChunks;
-import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.IssuedCommand;
-import org.keelfs.namespace.QuotaBound;
-import org.keelfs.namespace.Reach;
-import org.keelfs.namespace.SessionPermissions;
-import org.keelfs.namespace.SessionPermissions.Use;
-import org.keelfs.namespace.SessionRow;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.SessionRow;
+import org.keelfs.schema.Tables;
 import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesRequest;
 import org.keelfs.wire.proto.MetadataProto.ReclaimedLease;
 
@@ -55,7 +55,7 @@ public final class SessionGate {
     }
 
     /** Why the session may not use this inode, or null. ESTALE: the volume has no such inode. */
-    @Nullable Errno refusal(Session session, InodeId id, Use use) {
+    public @Nullable Errno refusal(Session session, InodeId id, Use use) {
         Errno errno = log.read(tables -> refusal(tables, session, reach(tables, session), id, use));
         if (errno != null) {
             onRefused(session, id, use, errno);
@@ -79,7 +79,7 @@ public final class SessionGate {
      * The inodes that the session may use. A mount asks for many at once on a guess, so the others
      * are no refusals.
      */
-    Set<InodeId> allowed(Session session, List<InodeId> inodes, Use use) {
+    public Set<InodeId> allowed(Session session, List<InodeId> inodes, Use use) {
         return log.read(
                 tables -> {
                     Reach reach = reach(tables, session);

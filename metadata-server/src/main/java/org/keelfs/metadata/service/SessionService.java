@@ -20,6 +20,7 @@ import org.keelfs.metadata.command.EndSessionCommand;
 import org.keelfs.metadata.command.OpenSessionCommand;
 import org.keelfs.metadata.layout.Layouts;
 import org.keelfs.metadata.lease.LeaseDriver;
+import org.keelfs.metadata.log.CallAnswers;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.people.Accounts;
@@ -30,14 +31,14 @@ import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 import org.keelfs.model.SessionRights;
-import org.keelfs.namespace.MetadataFormat;
 import org.keelfs.namespace.Suspensions;
-import org.keelfs.namespace.VolumeRow;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.schema.MetadataFormat;
+import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.RightsCodec;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionReply;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
@@ -325,7 +326,7 @@ public final class SessionService {
     /**
      * The active session of a call. Throws SESSION_GONE, REFUSED, or BUSY while it is suspended.
      */
-    Session require(RpcRequest rpc, long id) {
+    public Session require(RpcRequest rpc, long id) {
         Session session = requireOpen(rpc, id);
         if (!leases.table().isActive(session.id())) {
             throw new RpcException(RpcStatus.BUSY, "the session is suspended");

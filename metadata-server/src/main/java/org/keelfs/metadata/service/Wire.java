@@ -4,9 +4,9 @@ import com.google.protobuf.ByteString;
 import java.util.List;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.lease.LeaseState;
-import org.keelfs.namespace.InodePool;
-import org.keelfs.namespace.VolumeRow;
-import org.keelfs.namespace.XattrRow;
+import org.keelfs.schema.InodePool;
+import org.keelfs.schema.VolumeRow;
+import org.keelfs.schema.XattrRow;
 import org.keelfs.wire.proto.MetadataProto;
 import org.keelfs.wire.proto.MetadataProto.InodePoolValue;
 import org.keelfs.wire.proto.MetadataProto.LeaseGrant;
@@ -14,10 +14,10 @@ import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
 import org.keelfs.wire.proto.MetadataProto.Xattr;
 
 /** Encodes values of the server as messages. */
-final class Wire {
+public final class Wire {
     private Wire() {}
 
-    static MetadataProto.LeaseMode encode(LeaseMode mode) {
+    public static MetadataProto.LeaseMode encode(LeaseMode mode) {
         return switch (mode) {
             case NONE -> MetadataProto.LeaseMode.NONE;
             case READ -> MetadataProto.LeaseMode.READ;
@@ -39,7 +39,7 @@ final class Wire {
      * @param writable false: the session lost the right to write while it waited for WRITE. Its
      *     mount then learns only READ
      */
-    static LeaseGrant encode(LeaseState state, long trimBound, boolean writable) {
+    public static LeaseGrant encode(LeaseState state, long trimBound, boolean writable) {
         LeaseMode mode =
                 state.mode() == LeaseMode.WRITE && !writable ? LeaseMode.READ : state.mode();
         return LeaseGrant.newBuilder()
@@ -50,11 +50,11 @@ final class Wire {
                 .build();
     }
 
-    static LeaseGrant encode(LeaseState state) {
+    public static LeaseGrant encode(LeaseState state) {
         return encode(state, 0, true);
     }
 
-    static List<Xattr> encode(List<XattrRow> xattrs) {
+    public static List<Xattr> encode(List<XattrRow> xattrs) {
         return xattrs.stream()
                 .map(
                         row ->
@@ -65,7 +65,7 @@ final class Wire {
                 .toList();
     }
 
-    static InodePoolValue encode(InodePool pool) {
+    public static InodePoolValue encode(InodePool pool) {
         return InodePoolValue.newBuilder()
                 .setNext(pool.next())
                 .setEnd(pool.end())
@@ -74,7 +74,7 @@ final class Wire {
                 .build();
     }
 
-    static VolumeInfo encode(VolumeRow row) {
+    public static VolumeInfo encode(VolumeRow row) {
         return VolumeInfo.newBuilder()
                 .setId(row.id())
                 .setName(row.name())

@@ -13,10 +13,10 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FairBudget;
 import org.keelfs.model.SessionId;
 import org.keelfs.model.SessionRights;
-import org.keelfs.namespace.SessionRow;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.schema.SessionRow;
 import org.keelfs.security.tls.PeerIdentity;
 
 /** The open sessions and their connections. Confined to the service's executor. */

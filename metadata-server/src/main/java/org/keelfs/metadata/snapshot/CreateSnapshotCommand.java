@@ -9,8 +9,8 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.model.InodeId;
-import org.keelfs.namespace.SnapshotRow;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.SnapshotRow;
+import org.keelfs.schema.Tables;
 
 /**
  * Records a snapshot. No mount may begin a write in an epoch from before this record.

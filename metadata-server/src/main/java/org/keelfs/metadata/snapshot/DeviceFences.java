@@ -11,13 +11,13 @@ import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
-import org.keelfs.namespace.ChunkMapEntry;
-import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.DeviceNames;
-import org.keelfs.namespace.EntryRow;
-import org.keelfs.namespace.InodeRow;
-import org.keelfs.namespace.Tables;
-import org.keelfs.namespace.VolumeRow;
+import org.keelfs.schema.ChunkMapEntry;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.EntryRow;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeRow;
 
 /**
  * Ends the SHARED epochs that suspended sessions may still write in (R8). These need no lease, and

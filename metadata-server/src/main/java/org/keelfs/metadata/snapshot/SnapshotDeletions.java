@@ -7,8 +7,8 @@ import java.util.concurrent.CompletableFuture;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
-import org.keelfs.namespace.SnapshotRow;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.SnapshotRow;
+import org.keelfs.schema.Tables;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

@@ -11,7 +11,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.namespace.SnapshotRow;
+import org.keelfs.schema.SnapshotRow;
 
 /**
  * Decides when a snapshot is due, and which ones stay. Pure.

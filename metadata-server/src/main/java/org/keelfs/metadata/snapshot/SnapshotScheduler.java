@@ -19,12 +19,12 @@ import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.namespace.Restores;
-import org.keelfs.namespace.ScheduleRow;
-import org.keelfs.namespace.SnapshotRow;
-import org.keelfs.namespace.Tables;
-import org.keelfs.namespace.VolumeRow;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.schema.ScheduleRow;
+import org.keelfs.schema.SnapshotRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeRow;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

@@ -10,9 +10,9 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
-import org.keelfs.namespace.EntryRow;
-import org.keelfs.namespace.LinkRow;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.EntryRow;
+import org.keelfs.schema.LinkRow;
+import org.keelfs.schema.Tables;
 import org.keelfs.wire.proto.ChangeProto.StoredPath;
 
 /**

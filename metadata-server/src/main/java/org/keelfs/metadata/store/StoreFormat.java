@@ -6,7 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.keelfs.base.AtomicFile;
-import org.keelfs.namespace.MetadataFormat;
+import org.keelfs.schema.MetadataFormat;
 
 /**
  * The format number of the metadata store, as text in a small file beside the database. The file is

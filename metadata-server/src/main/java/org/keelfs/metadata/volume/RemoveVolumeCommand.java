@@ -5,10 +5,10 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.people.Accounts;
-import org.keelfs.namespace.RemovedVolumeTables;
-import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.VolumeRemovals;
-import org.keelfs.namespace.VolumeRow;
+import org.keelfs.schema.RemovedVolumeTables;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeRow;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.wire.proto.VolumesProto.VolumeRemoveRequest;
 

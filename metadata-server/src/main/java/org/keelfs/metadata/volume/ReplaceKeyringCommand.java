@@ -4,8 +4,8 @@ import com.google.protobuf.ByteString;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.metadata.log.MetadataCommand;
-import org.keelfs.namespace.Tables;
-import org.keelfs.namespace.VolumeRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.proto.VolumesProto.VolumePasswdRequest;
 
 /**

@@ -5,9 +5,9 @@ import java.util.List;
 import java.util.function.Predicate;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.namespace.InvitationRow;
-import org.keelfs.namespace.Tables;
-import org.keelfs.namespace.VolumeRow;
+import org.keelfs.schema.InvitationRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.proto.MetadataProto.InviteRequest;
 
 /** Steps that the commands of this package share. Stateless. */

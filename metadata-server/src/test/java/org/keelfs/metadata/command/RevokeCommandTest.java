@@ -4,7 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.util.List;
 import org.junit.jupiter.api.Test;
-import org.keelfs.namespace.RevocationRow;
+import org.keelfs.schema.RevocationRow;
 import org.keelfs.tables.StoredTables;
 
 final class RevokeCommandTest {

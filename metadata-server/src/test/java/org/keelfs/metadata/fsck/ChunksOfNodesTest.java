@@ -18,7 +18,7 @@ import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
-import org.keelfs.namespace.ChunkRow;
+import org.keelfs.schema.ChunkRow;
 
 /** Which chunks the comparison of a node looks at. */
 class ChunksOfNodesTest {

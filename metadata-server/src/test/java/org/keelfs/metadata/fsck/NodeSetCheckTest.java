@@ -7,11 +7,11 @@ import java.util.List;
 import java.util.Objects;
 import org.junit.jupiter.api.Test;
 import org.keelfs.model.NodeId;
-import org.keelfs.namespace.ChunkRow;
-import org.keelfs.namespace.NodeSet;
-import org.keelfs.namespace.NodeSetEntry;
-import org.keelfs.namespace.NodeSetTables;
 import org.keelfs.namespace.RowRepair;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.NodeSet;
+import org.keelfs.schema.NodeSetEntry;
+import org.keelfs.schema.NodeSetTables;
 
 /** The check finds and repairs mistakes in the index and the counters by node set. */
 class NodeSetCheckTest {

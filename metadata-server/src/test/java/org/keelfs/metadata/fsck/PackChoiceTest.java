@@ -14,13 +14,13 @@ import org.junit.jupiter.api.Test;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.ErasureCode;
 import org.keelfs.model.NodeId;
-import org.keelfs.namespace.ChunkRow;
-import org.keelfs.namespace.Fragment;
-import org.keelfs.namespace.PackForm;
-import org.keelfs.namespace.PackRow;
 import org.keelfs.parity.FragmentLabel;
 import org.keelfs.register.Digest;
 import org.keelfs.register.PackName;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.Fragment;
+import org.keelfs.schema.PackForm;
+import org.keelfs.schema.PackRow;
 
 /** A restored row has its replicas on the nodes 1 to 3. */
 final class PackChoiceTest {

@@ -7,10 +7,10 @@ import java.util.List;
 import java.util.Objects;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.keelfs.namespace.PackRow;
-import org.keelfs.namespace.PackTables;
-import org.keelfs.namespace.PackTotals;
 import org.keelfs.namespace.Packs;
+import org.keelfs.schema.PackRow;
+import org.keelfs.schema.PackTables;
+import org.keelfs.schema.PackTotals;
 
 /** Each test damages the rows of a pack. /a is packed, and /b lies over the same pack. */
 final class PackTableCheckTest {

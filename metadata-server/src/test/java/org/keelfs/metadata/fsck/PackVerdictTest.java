@@ -13,10 +13,10 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.keelfs.metadata.fsck.Finding.Kind;
 import org.keelfs.model.SectorRun;
-import org.keelfs.namespace.Fragment;
-import org.keelfs.namespace.PackRow;
 import org.keelfs.register.Digest;
 import org.keelfs.register.SectorHash;
+import org.keelfs.schema.Fragment;
+import org.keelfs.schema.PackRow;
 import org.keelfs.wire.proto.InspectProto.ChunkFacts;
 
 /** The answers of nodes about a pack of 2+1. */

@@ -16,19 +16,19 @@ import org.keelfs.model.Name;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SessionId;
-import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.CommandOutcome;
 import org.keelfs.namespace.CreateCommand;
-import org.keelfs.namespace.Fragment;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.Origin;
-import org.keelfs.namespace.PackForm;
-import org.keelfs.namespace.PackRow;
 import org.keelfs.namespace.Packs;
 import org.keelfs.namespace.RootDirectory;
-import org.keelfs.namespace.Tables;
-import org.keelfs.namespace.VolumeRow;
 import org.keelfs.namespace.WriteBackCommand;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.Fragment;
+import org.keelfs.schema.PackForm;
+import org.keelfs.schema.PackRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeRow;
 import org.keelfs.tables.StoredTables;
 
 /** Tables with the files /a and /b. Each has one chunk with replicas. */

@@ -12,7 +12,7 @@ import org.keelfs.layout.ChunkChange;
 import org.keelfs.model.ChunkId;
 import org.keelfs.namespace.CloneCommand;
 import org.keelfs.namespace.Packs;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.Tables;
 
 /** Restored rows get the packs that the search has found. */
 final class RepackedTest {

@@ -11,8 +11,8 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
-import org.keelfs.namespace.ChunkRow;
 import org.keelfs.register.Digest;
+import org.keelfs.schema.ChunkRow;
 
 /** The restored row names the nodes 1, 2 and 3, since epoch 10. */
 class ReplicaChoiceTest {

@@ -23,8 +23,8 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
-import org.keelfs.namespace.ChunkRow;
 import org.keelfs.register.Digest;
+import org.keelfs.schema.ChunkRow;
 
 /** Verdicts about replicas on the nodes 1, 2 and so on, and the repairs that follow. */
 final class VerdictTest {

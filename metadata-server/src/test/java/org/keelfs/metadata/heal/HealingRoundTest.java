@@ -19,8 +19,8 @@ import org.keelfs.metadata.placement.MoveChooser;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
-import org.keelfs.namespace.ChunkRow;
-import org.keelfs.namespace.NodeSetCount;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.NodeSetCount;
 
 /** Which chunks a healer begins with, and how many rows it reads for them. */
 class HealingRoundTest {

@@ -27,8 +27,8 @@ import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.metadata.store.StoreException;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
-import org.keelfs.namespace.Tables;
-import org.keelfs.namespace.VolumeRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeRow;
 
 /**
  * Power cuts, and bits that flip in the log (decision 0066): what was synced is there, or the

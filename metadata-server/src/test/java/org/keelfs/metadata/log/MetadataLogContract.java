@@ -32,14 +32,14 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.CreateCommand;
-import org.keelfs.namespace.InodePool;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.RootDirectory;
-import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.SetXattrCommand;
-import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.UnlinkCommand;
-import org.keelfs.namespace.VolumeRow;
+import org.keelfs.schema.InodePool;
+import org.keelfs.schema.SessionRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
 
 /** What both logs promise. */

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.metadata.log.LocalLog;
 import org.keelfs.metadata.log.MetadataLog;
-import org.keelfs.metadata.service.QuotaLists;
+import org.keelfs.metadata.quota.QuotaLists;
 import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;

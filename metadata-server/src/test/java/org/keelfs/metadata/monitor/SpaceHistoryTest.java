@@ -12,7 +12,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.metadata.log.LocalLog;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.store.StoreBudget;
-import org.keelfs.namespace.MonitorTables.SpacePoint;
+import org.keelfs.schema.MonitorTables.SpacePoint;
 
 final class SpaceHistoryTest {
     private static final long HOUR = 3_600;

@@ -20,7 +20,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.keelfs.metadata.nodes.NodeAdmission.Answer;
 import org.keelfs.metadata.nodes.NodeAdmission.Known;
 import org.keelfs.metadata.nodes.NodeAdmission.LastStart;
-import org.keelfs.namespace.NodeRow;
+import org.keelfs.schema.NodeRow;
 import org.keelfs.wire.proto.MetadataProto.RegisterNodeRequest;
 
 /**

@@ -13,8 +13,8 @@ import org.keelfs.metadata.nodes.NodeAdmission.Answer;
 import org.keelfs.metadata.nodes.NodeAdmission.Known;
 import org.keelfs.metadata.nodes.NodeAdmission.LastStart;
 import org.keelfs.model.NodeId;
-import org.keelfs.namespace.NodeRow;
 import org.keelfs.register.NonVoting;
+import org.keelfs.schema.NodeRow;
 import org.keelfs.wire.proto.MetadataProto.RegisterNodeRequest;
 
 /** Each case of a registration; {@link NodeAdmissionModelTest} mixes them. */

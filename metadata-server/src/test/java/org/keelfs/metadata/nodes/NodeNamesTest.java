@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.keelfs.model.NodeId;
-import org.keelfs.namespace.NodeRow;
+import org.keelfs.schema.NodeRow;
 
 final class NodeNamesTest {
     private static String names(NodeRow... rows) {

@@ -2,8 +2,8 @@ package org.keelfs.metadata.nodes;
 
 import java.util.List;
 import org.keelfs.model.NodeId;
-import org.keelfs.namespace.NodeRow;
 import org.keelfs.register.NonVoting;
+import org.keelfs.schema.NodeRow;
 
 /** Rows of storage nodes for tests. */
 public final class NodeRows {

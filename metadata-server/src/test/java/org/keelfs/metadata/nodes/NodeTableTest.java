@@ -13,7 +13,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.keelfs.base.Clock;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
-import org.keelfs.namespace.NodeRow;
+import org.keelfs.schema.NodeRow;
 
 /** Which stores may get a replica. */
 class NodeTableTest {

@@ -21,16 +21,16 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.layout.FragmentSwap;
 import org.keelfs.layout.FragmentSwaps;
-import org.keelfs.metadata.command.SwapFragmentCommand;
+import org.keelfs.metadata.heal.SwapFragmentCommand;
 import org.keelfs.metadata.log.LocalLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.ErasureCode;
 import org.keelfs.model.NodeId;
-import org.keelfs.namespace.Fragment;
-import org.keelfs.namespace.PackForm;
-import org.keelfs.namespace.PackRow;
+import org.keelfs.schema.Fragment;
+import org.keelfs.schema.PackForm;
+import org.keelfs.schema.PackRow;
 
 /** The census counts fragments, and follows a swap. */
 class PackCensusTest {

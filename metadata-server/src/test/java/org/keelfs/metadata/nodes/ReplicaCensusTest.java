@@ -22,8 +22,8 @@ import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
-import org.keelfs.namespace.ChunkRow;
 import org.keelfs.register.NonVoting;
+import org.keelfs.schema.ChunkRow;
 
 /** What the server reads to know where its chunks are. */
 class ReplicaCensusTest {

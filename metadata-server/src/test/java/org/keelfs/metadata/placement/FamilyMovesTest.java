@@ -14,7 +14,7 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
-import org.keelfs.namespace.ChunkRow;
+import org.keelfs.schema.ChunkRow;
 
 /** A chunk and its copies move to the same node. */
 class FamilyMovesTest {

@@ -18,9 +18,9 @@ import org.junit.jupiter.api.Test;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.ErasureCode;
 import org.keelfs.model.NodeId;
-import org.keelfs.namespace.Fragment;
-import org.keelfs.namespace.PackForm;
-import org.keelfs.namespace.PackRow;
+import org.keelfs.schema.Fragment;
+import org.keelfs.schema.PackForm;
+import org.keelfs.schema.PackRow;
 
 /** Which fragment is rebuilt where. */
 class FragmentChooserTest {

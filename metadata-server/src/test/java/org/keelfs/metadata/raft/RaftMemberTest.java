@@ -27,10 +27,10 @@ import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.store.RocksStore;
 import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.model.InodeId;
-import org.keelfs.namespace.Tables;
-import org.keelfs.namespace.VolumeRow;
 import org.keelfs.replication.Proposer;
 import org.keelfs.rpc.RpcException;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeRow;
 import org.keelfs.security.pki.CertificateAuthority;
 
 /** Three members in this process. A record is a volume row, whose key material is its ballast. */

@@ -13,7 +13,7 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.namespace.SnapshotRow;
+import org.keelfs.schema.SnapshotRow;
 
 final class SnapshotScheduleTest {
     private static final long MINUTE = 60_000;

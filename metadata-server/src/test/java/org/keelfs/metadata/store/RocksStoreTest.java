@@ -23,11 +23,11 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
-import org.keelfs.namespace.ChunkMapEntry;
-import org.keelfs.namespace.EntryRow;
-import org.keelfs.namespace.GarbageRow;
-import org.keelfs.namespace.Tables;
-import org.keelfs.namespace.XattrRow;
+import org.keelfs.schema.ChunkMapEntry;
+import org.keelfs.schema.EntryRow;
+import org.keelfs.schema.GarbageRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.XattrRow;
 import org.keelfs.tables.StoredTables;
 
 /** Random changes and reads on RocksDB, many in one record, and the same in memory. */

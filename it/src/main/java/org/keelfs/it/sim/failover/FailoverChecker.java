@@ -21,11 +21,11 @@ import org.keelfs.it.sim.failover.SimFile.Stage;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
-import org.keelfs.namespace.ChunkRow;
-import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.Restores;
-import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.UsageRecount;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.Tables;
 import org.keelfs.wire.proto.MetadataProto.Layout;
 
 /**

@@ -19,8 +19,8 @@ import org.keelfs.it.sim.SimScheduler;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.metadata.command.CreateVolumeCommand;
 import org.keelfs.metadata.command.RaiseFormatCommand;
-import org.keelfs.metadata.command.RestoreCommand;
-import org.keelfs.namespace.Tables;
+import org.keelfs.metadata.restore.RestoreCommand;
+import org.keelfs.schema.Tables;
 import org.slf4j.LoggerFactory;
 
 /**

@@ -7,8 +7,8 @@ import org.keelfs.it.sim.SimScheduler;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
-import org.keelfs.namespace.Tables;
-import org.keelfs.namespace.XattrRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.XattrRow;
 
 /** The faults of a run. Each one ends by itself within {@link #LONGEST_NS}. */
 final class FaultSchedule {

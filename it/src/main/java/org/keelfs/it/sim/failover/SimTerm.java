@@ -49,13 +49,13 @@ import org.keelfs.metadata.service.SessionGate;
 import org.keelfs.metadata.service.SessionService;
 import org.keelfs.metadata.service.SubmitService;
 import org.keelfs.metadata.session.Sessions;
-import org.keelfs.namespace.NodeRow;
-import org.keelfs.namespace.SessionRow;
-import org.keelfs.namespace.Tables;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
+import org.keelfs.schema.NodeRow;
+import org.keelfs.schema.SessionRow;
+import org.keelfs.schema.Tables;
 import org.keelfs.security.capability.CapabilityKeys;
 import org.keelfs.security.tls.Role;
 

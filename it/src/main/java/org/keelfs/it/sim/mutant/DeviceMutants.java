@@ -5,12 +5,12 @@ import org.keelfs.it.sim.SimRules;
 import org.keelfs.layout.ChunkChange;
 import org.keelfs.layout.LayoutDecision;
 import org.keelfs.layout.LayoutRules;
-import org.keelfs.namespace.ChunkRow;
-import org.keelfs.namespace.Tables;
 import org.keelfs.register.ChunkSession;
 import org.keelfs.register.RoundTimes;
 import org.keelfs.register.SharedWriteRound;
 import org.keelfs.register.ValueRun;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.Tables;
 
 /** Hosts, mounts and metadata servers that break one rule of a shared device. */
 final class DeviceMutants {

@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.Submitted;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.Tables;
 
 /** Passes every call on to a log. A variant overrides what it breaks. */
 class ForwardingLog implements MetadataLog {

@@ -12,20 +12,20 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.it.sim.failover.FailoverRules;
 import org.keelfs.metadata.command.ChunkCommand;
-import org.keelfs.metadata.command.MarkCommand;
 import org.keelfs.metadata.command.ReserveEpochsCommand;
 import org.keelfs.metadata.command.SubmitCommand;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.Submitted;
-import org.keelfs.namespace.ChunkRow;
-import org.keelfs.namespace.Counter;
+import org.keelfs.metadata.restore.MarkCommand;
 import org.keelfs.namespace.CreateCommand;
-import org.keelfs.namespace.NodeRow;
-import org.keelfs.namespace.QuotaAccount;
-import org.keelfs.namespace.SessionRow;
-import org.keelfs.namespace.Tables;
-import org.keelfs.namespace.Usage;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.NodeRow;
+import org.keelfs.schema.QuotaAccount;
+import org.keelfs.schema.SessionRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.Usage;
 
 /** Variants that change what the services of a term see of their log. */
 final class LogMutants {

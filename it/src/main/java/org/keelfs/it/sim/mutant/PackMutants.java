@@ -13,15 +13,15 @@ import org.keelfs.model.ErasureCode;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.model.SessionRights;
-import org.keelfs.namespace.ChunkRow;
-import org.keelfs.namespace.Fragment;
-import org.keelfs.namespace.PackRow;
 import org.keelfs.namespace.Packs;
-import org.keelfs.namespace.Tables;
 import org.keelfs.register.QuorumLost;
 import org.keelfs.register.ReadOutcome;
 import org.keelfs.register.StampRun;
 import org.keelfs.register.UncoveredSectors;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.Fragment;
+import org.keelfs.schema.PackRow;
+import org.keelfs.schema.Tables;
 
 /** Packers, readers of packs and metadata servers that break one rule. */
 final class PackMutants {

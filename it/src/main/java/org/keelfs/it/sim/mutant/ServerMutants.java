@@ -10,13 +10,13 @@ import org.keelfs.layout.LayoutDecision;
 import org.keelfs.layout.LayoutRules;
 import org.keelfs.layout.Sealing;
 import org.keelfs.model.InodeId;
-import org.keelfs.namespace.ChunkRow;
-import org.keelfs.namespace.GarbageRow;
-import org.keelfs.namespace.Tables;
 import org.keelfs.register.Hint;
 import org.keelfs.register.SealPlan;
 import org.keelfs.register.SealRound;
 import org.keelfs.register.WholeChunk;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.GarbageRow;
+import org.keelfs.schema.Tables;
 
 /** Metadata servers that break one rule. */
 final class ServerMutants {

@@ -11,9 +11,9 @@ import org.keelfs.layout.LayoutRules;
 import org.keelfs.layout.Sealing;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionRights;
-import org.keelfs.namespace.ChunkRow;
-import org.keelfs.namespace.SnapshotTables;
-import org.keelfs.namespace.Tables;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.SnapshotTables;
+import org.keelfs.schema.Tables;
 
 /** Metadata servers and clients that break one rule of the snapshots of a volume. */
 final class SnapshotMutants {

@@ -1,4 +1,0 @@
-package org.keelfs.namespace;
-
-/** A group of users. The primary group of a user has no row. */
-public record GroupRow(String name, int gid) {}

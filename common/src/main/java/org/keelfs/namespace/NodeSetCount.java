@@ -1,4 +1,0 @@
-package org.keelfs.namespace;
-
-/** The number of chunks or packs that a node set has. */
-public record NodeSetCount(NodeSet nodeSet, long count) {}

@@ -1,0 +1,43 @@
+package org.keelfs.schema;
+
+import org.keelfs.model.ErasureCode;
+import org.keelfs.model.Stripes;
+
+/**
+ * The facts about a pack that its packer decides.
+ *
+ * @param streamSectors sectors after compression, with the index
+ * @param dataSectors sectors of the chunk that have data
+ * @param wrappedKey wrapped by the volume's master key; not to be changed
+ * @param fingerprint 32 bytes by which equal chunks find this pack; empty: no deduplication
+ */
+public record PackForm(
+        ErasureCode code,
+        int streamSectors,
+        int dataSectors,
+        byte[] wrappedKey,
+        byte[] fingerprint) {
+    /** Sectors of the index at the end of the stream. */
+    public static final int INDEX_SECTORS = 2;
+
+    public Stripes stripes() {
+        return new Stripes(code, streamSectors);
+    }
+
+    /** Sectors of all fragments together. */
+    public long storedSectors() {
+        return (long) code.fragments() * stripes().fragmentSectors();
+    }
+
+    /** Whether a chunk of this many sectors can have this form. */
+    public boolean fits(int chunkSectors) {
+        return dataSectors >= 0
+                && dataSectors <= chunkSectors
+                && streamSectors >= INDEX_SECTORS
+                && streamSectors <= dataSectors + INDEX_SECTORS;
+    }
+
+    public PackForm withFingerprint(byte[] other) {
+        return new PackForm(code, streamSectors, dataSectors, wrappedKey, other);
+    }
+}

@@ -1,0 +1,51 @@
+package org.keelfs.schema;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+
+/**
+ * The contents of a chunk as data and parity fragments (DESIGN, "Packs"). The contents never
+ * change.
+ *
+ * @param id drawn like the id of a chunk; the key id of the encryption
+ * @param epoch in which it was made; the timestamp of the encryption
+ * @param replicas of its volume, for the space that it saves
+ * @param fragments the k data fragments, then the m parity fragments
+ * @param references packed chunks, and chunks whose replicas lie over it
+ */
+public record PackRow(
+        long id,
+        int volume,
+        long epoch,
+        int replicas,
+        PackForm form,
+        List<Fragment> fragments,
+        int references) {
+    public PackRow {
+        fragments = List.copyOf(fragments);
+        FsException.require(
+                fragments.size() == form.code().fragments(),
+                Errno.EINVAL,
+                "a pack has k + m fragments");
+    }
+
+    public PackRow withReferences(int count) {
+        return new PackRow(id, volume, epoch, replicas, form, fragments, count);
+    }
+
+    public PackRow withFragments(List<Fragment> others) {
+        return new PackRow(id, volume, epoch, replicas, form, others, references);
+    }
+
+    /** The same pack with the SHA-256 of each fragment. */
+    public PackRow withHashes(List<byte[]> hashes) {
+        var hashed = new ArrayList<Fragment>();
+        for (Fragment each : fragments) {
+            hashed.add(
+                    new Fragment(each.id(), each.node(), each.epoch(), hashes.get(hashed.size())));
+        }
+        return withFragments(hashed);
+    }
+}

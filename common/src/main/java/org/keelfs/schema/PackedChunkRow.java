@@ -1,0 +1,18 @@
+package org.keelfs.schema;
+
+import org.keelfs.model.ChunkId;
+import org.keelfs.model.InodeId;
+
+/**
+ * A chunk without replicas: a pack has all of it. It keeps the id that it had as a {@link
+ * ChunkRow}, and never gets replicas again. A writer gets a new chunk over the same pack.
+ *
+ * @param references positions in chunk maps
+ * @param inode the file through which it was packed
+ * @param index its position in that file
+ */
+public record PackedChunkRow(ChunkId id, long pack, int references, InodeId inode, long index) {
+    public PackedChunkRow withReferences(int count) {
+        return new PackedChunkRow(id, pack, count, inode, index);
+    }
+}

@@ -1,0 +1,15 @@
+package org.keelfs.schema;
+
+/** A quota, and how much of it is used. */
+public record QuotaUse(QuotaRow quota, Usage used) {
+    public static QuotaUse of(Tables tables, QuotaRow quota) {
+        return new QuotaUse(quota, tables.usage().sum(quota.account()).capped());
+    }
+
+    /** The used part of the fuller limit; 1: the quota is reached. */
+    public double fraction() {
+        return Math.max(
+                (double) used.blocks() / quota.limit().blocks(),
+                (double) used.files() / quota.limit().files());
+    }
+}

@@ -1,0 +1,107 @@
+package org.keelfs.cli.files;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import org.keelfs.base.FsException;
+import org.keelfs.cli.host.MountTable;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOutput;
+import org.keelfs.cli.output.Table;
+import org.keelfs.cli.session.VolumeSession;
+import org.keelfs.client.quota.MountQuotas;
+import org.keelfs.client.volume.VolumeFiles;
+import org.keelfs.fuse.kernel.MountQuestions;
+import org.keelfs.model.InodeId;
+import org.keelfs.report.Units;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The command {@code keelfs du}. */
+@Command(
+        name = "du",
+        description = {
+            "Shows the size and the number of all files below directories, at once.",
+            "If the first PATH is on a local mount, all are local paths. Otherwise, or with --dir, --config or --volume, all are paths in the volume."
+        })
+public final class DuCommand implements Callable<Integer> {
+    @Mixin VolumeSession.Options options = new VolumeSession.Options();
+
+    @Parameters(
+            arity = "1..*",
+            paramLabel = "PATH",
+            description = "Mounted directories, or paths in the volume.")
+    List<String> paths = List.of();
+
+    @Option(names = "--json", description = "Print a JSON array.")
+    boolean json;
+
+    private record Row(String path, long bytes, long files) {
+        static Row of(String path, String usage) {
+            String[] numbers = usage.split(" ", 2);
+            return new Row(path, Long.parseLong(numbers[0]), Long.parseLong(numbers[1]));
+        }
+    }
+
+    @Override
+    public Integer call() throws Exception {
+        List<Row> rows = new ArrayList<>();
+        if (!options.isGiven() && isMounted(Path.of(paths.getFirst()))) {
+            for (String path : paths) {
+                rows.add(Row.of(path, askMount(Path.of(path))));
+            }
+        } else {
+            try (var session = options.open()) {
+                for (String path : paths) {
+                    rows.add(Row.of(path, askVolume(session, path)));
+                }
+            }
+        }
+        if (json) {
+            JsonOutput.print(rows);
+        } else {
+            var table = new Table().right("SIZE", "FILES").left("PATH");
+            rows.forEach(row -> table.add(Units.bytes(row.bytes), row.files, row.path));
+            table.print();
+        }
+        return ExitCode.OK;
+    }
+
+    private static boolean isMounted(Path path) throws IOException {
+        try {
+            var _ = MountTable.mountOf(Files.exists(path) ? path.toRealPath() : path);
+            return true;
+        } catch (CliException _) {
+            return false;
+        }
+    }
+
+    private static String askMount(Path path) throws IOException {
+        var _ = MountTable.mountOf(path.toRealPath());
+        requireLive(new InodeId((Long) Files.getAttribute(path, "unix:ino")));
+        return MountQuestions.ask(path, MountQuotas.USAGE.toString());
+    }
+
+    private static String askVolume(VolumeSession session, String path) throws Exception {
+        try {
+            requireLive(session.files().attributes(path).inode());
+            return session.files().usage(path);
+        } catch (FsException e) {
+            throw VolumeFiles.naming(path, e);
+        }
+    }
+
+    private static void requireLive(InodeId inode) {
+        if (inode.isOld()) {
+            throw new CliException(
+                    ExitCode.FAILURE,
+                    "snapshots keep no sums: use du(1), or `keelfs snapshot list`");
+        }
+    }
+}

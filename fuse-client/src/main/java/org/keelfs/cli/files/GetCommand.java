@@ -1,0 +1,138 @@
+package org.keelfs.cli.files;
+
+import java.io.FileOutputStream;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
+import java.nio.channels.WritableByteChannel;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.FileAttribute;
+import java.nio.file.attribute.PosixFilePermission;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.EnumSet;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Printable;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.Progress;
+import org.keelfs.cli.session.VolumeSession;
+import org.keelfs.client.pack.Packer;
+import org.keelfs.client.volume.VolumeFiles;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The command {@code keelfs get}. */
+@Command(
+        name = "get",
+        description =
+                "Copies a file out of a volume, without a mount. It shows under its name when all"
+                        + " of it is there.")
+public final class GetCommand implements Callable<Integer> {
+    @Mixin VolumeSession.Options options = new VolumeSession.Options();
+
+    @Parameters(index = "0", paramLabel = "NAME", description = "Path in the volume.")
+    String name = "";
+
+    @Parameters(
+            index = "1",
+            arity = "0..1",
+            paramLabel = "FILE",
+            description = "File here; - is standard output.")
+    String file = "";
+
+    @Option(names = "--out", paramLabel = "FILE", description = "The same as the parameter FILE.")
+    String fileOption = "";
+
+    @Override
+    public Integer call() throws Exception {
+        file =
+                CopyTarget.of(
+                        file, fileOption, "give the file to write once: as FILE or as --out FILE");
+        try (var session = options.open()) {
+            copy(session);
+        }
+        return ExitCode.OK;
+    }
+
+    private void copy(VolumeSession session) throws Exception {
+        try {
+            if (file.equals("-")) {
+                try (var out =
+                        Channels.newChannel(new FileOutputStream(java.io.FileDescriptor.out))) {
+                    copy(session, out);
+                }
+            } else {
+                copy(session, Path.of(file).toAbsolutePath());
+            }
+        } catch (FsException e) {
+            throw VolumeFiles.naming(name, session.explained(e));
+        }
+    }
+
+    private void copy(VolumeSession session, WritableByteChannel out) throws Exception {
+        long size = session.files().attributes(name).size();
+        try (Packer packer = session.packer()) {
+            try (var progress = new Progress(name, size)) {
+                session.files().read(name, out, packer, progress::onCopied);
+            }
+            String without = packer.degradedNodes();
+            if (!without.isEmpty()) {
+                System.err.println(
+                        Printable.of(
+                                "note: bytes of "
+                                        + name
+                                        + " were rebuilt from parity, without "
+                                        + without));
+            }
+        }
+    }
+
+    private void copy(VolumeSession session, Path path) throws Exception {
+        if (Files.isDirectory(path)) {
+            throw new CliException(ExitCode.USAGE, file + " is a directory");
+        }
+        if (Files.exists(path) && !Files.isRegularFile(path)) {
+            // Write to /dev/null or a pipe itself, and do not replace it by a new file.
+            try (var out = FileChannel.open(path, StandardOpenOption.WRITE)) {
+                copy(session, out);
+            }
+            return;
+        }
+        Path parent = path.getParent();
+        if (parent != null && !Files.isDirectory(parent)) {
+            throw new NoSuchFileException(parent.toString());
+        }
+        Path to = Files.exists(path) ? path.toRealPath() : path;
+        long pid = ProcessHandle.current().pid();
+        Path beside = to.resolveSibling(to.getFileName() + ".get-" + pid);
+        beside.toFile().deleteOnExit(); // Also after Ctrl-C.
+        try {
+            try (var out =
+                    FileChannel.open(
+                            beside,
+                            Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
+                            permissions(session.files().attributes(name).mode()))) {
+                copy(session, out);
+                // Otherwise a power cut could leave neither the old file nor the new one.
+                out.force(true);
+            }
+            Files.move(beside, to, StandardCopyOption.REPLACE_EXISTING);
+        } finally {
+            Files.deleteIfExists(beside);
+        }
+    }
+
+    /** Permissions of the file in the volume, so that a private file stays private. */
+    private static FileAttribute<?> permissions(int mode) {
+        var set = EnumSet.allOf(PosixFilePermission.class);
+        set.removeIf(each -> (mode & (0400 >> each.ordinal())) == 0);
+        return PosixFilePermissions.asFileAttribute(set);
+    }
+}

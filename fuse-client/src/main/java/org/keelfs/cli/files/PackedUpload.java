@@ -1,0 +1,63 @@
+package org.keelfs.cli.files;
+
+import java.io.IOException;
+import java.nio.channels.ReadableByteChannel;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongConsumer;
+import org.keelfs.cli.pack.PackWorkers;
+import org.keelfs.cli.session.VolumeSession;
+import org.keelfs.client.api.AttributeChange;
+import org.keelfs.client.pack.PackImage;
+import org.keelfs.client.pack.PackOptions;
+import org.keelfs.client.pack.PackStep;
+import org.keelfs.client.pack.Packer;
+import org.keelfs.model.InodeId;
+
+/** Fills a new file with packed chunks, several at a time. No replica is ever written. */
+record PackedUpload(VolumeSession session, Packer packer, PackOptions options) {
+    /**
+     * @param onCopied gets the number of bytes so far
+     */
+    void copy(ReadableByteChannel from, InodeId inode, long handle, LongConsumer onCopied)
+            throws IOException {
+        int chunkBytes = packer.chunkBytes();
+        try (var workers = new PackWorkers(packer)) {
+            var packed = new AtomicLong();
+            var read = new AtomicLong();
+            // The bar shows what is stored: reading is several chunks ahead.
+            packer.observe(
+                    step -> {
+                        if (step == PackStep.DONE) {
+                            synchronized (packed) {
+                                onCopied.accept(Math.min(read.get(), packed.addAndGet(chunkBytes)));
+                            }
+                        }
+                    });
+            long size = 0;
+            for (int length = chunkBytes; length == chunkBytes; ) {
+                PackImage image = workers.take();
+                length = image.readFrom(from);
+                if (length > 0) {
+                    long index = size / chunkBytes;
+                    size += length;
+                    read.set(size);
+                    extend(inode, handle, size);
+                    workers.start(
+                            image,
+                            () -> {
+                                var _ = packer.insert(session.call(), inode, index, options, image);
+                            });
+                }
+            }
+            workers.finish();
+            onCopied.accept(size);
+        }
+    }
+
+    /** The server takes a pack only within the size that it knows. A quota refuses here. */
+    private void extend(InodeId inode, long handle, long size) {
+        var change = new AttributeChange(null, null, null, size, null, null, null, handle, false);
+        var _ = session.fileSystem().setAttributes(session.call(), inode, change);
+        session.fileSystem().fsync(session.call(), inode, handle, false);
+    }
+}

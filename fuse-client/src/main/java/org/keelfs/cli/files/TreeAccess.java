@@ -1,0 +1,171 @@
+package org.keelfs.cli.files;
+
+import java.util.ArrayDeque;
+import java.util.Arrays;
+import java.util.Deque;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.cli.session.VolumeSession;
+import org.keelfs.client.api.Call;
+import org.keelfs.client.api.FileSystem;
+import org.keelfs.client.volume.VolumeFiles;
+import org.keelfs.model.Attributes;
+import org.keelfs.model.Caller;
+import org.keelfs.model.FileType;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
+import org.keelfs.model.SessionRights;
+import org.keelfs.namespace.Acl;
+import org.keelfs.namespace.Modes;
+
+/**
+ * Changes the entries of one group in the ACLs of a tree. Does not follow symbolic links. Used by
+ * one thread.
+ */
+final class TreeAccess {
+    private final FileSystem files;
+    private final VolumeFiles paths;
+    private final Call call;
+
+    /** The new list of an inode. */
+    private interface AclChange {
+        Acl of(Acl before, Attributes inode);
+    }
+
+    private record Visit(String path, Attributes inode) {}
+
+    TreeAccess(VolumeSession session) {
+        this.files = session.fileSystem();
+        this.paths = session.files();
+        this.call = session.call();
+    }
+
+    /** The ACL of an inode, or the one that its mode stands for. */
+    Acl acl(Attributes inode) {
+        Acl acl = read(inode, Acl.ACCESS);
+        return acl == null ? Acl.ofMode(inode.mode()) : acl;
+    }
+
+    /** The ACL that new entries of a directory inherit, or null. */
+    @Nullable Acl defaultAcl(Attributes inode) {
+        return inode.isDirectory() ? read(inode, Acl.DEFAULT) : null;
+    }
+
+    private @Nullable Acl read(Attributes inode, Name name) {
+        try {
+            return Acl.decode(files.getXattr(call, inode.inode(), name));
+        } catch (FsException e) {
+            if (e.errno() != Errno.ENODATA) {
+                throw e;
+            }
+            return null;
+        }
+    }
+
+    /**
+     * Gives a group these permissions. It may also search directories, and run what the owner may
+     * run.
+     *
+     * @param onRefused gets the path of each inode that the caller may not change or list
+     */
+    void grant(String path, int gid, int permissions, Consumer<String> onRefused) {
+        walk(
+                path,
+                (acl, inode) -> {
+                    boolean runs = inode.isDirectory() || (inode.mode() >> 6 & Modes.EXECUTE) != 0;
+                    return acl.withGroup(gid, runs ? permissions | Modes.EXECUTE : permissions);
+                },
+                onRefused);
+    }
+
+    /** Removes the entries of a group, or only their right to write. */
+    void revoke(String path, int gid, boolean onlyWrite, Consumer<String> onRefused) {
+        walk(
+                path,
+                (acl, _) -> onlyWrite ? acl.withoutWrite(gid) : acl.withoutGroup(gid),
+                onRefused);
+    }
+
+    /**
+     * The first directory above a path that a member of only this group may not search, or null.
+     */
+    @Nullable String closedParent(String path, int gid) {
+        var member = new Caller(SessionRights.NOBODY, gid, new int[0], 0);
+        var parent = new StringBuilder("/");
+        for (Name name : VolumeFiles.components(path)) {
+            Attributes directory = paths.attributes(parent.toString());
+            if (!acl(directory).allows(member, directory.gid(), Modes.EXECUTE)) {
+                return parent.toString();
+            }
+            parent.append(name).append('/');
+        }
+        return null;
+    }
+
+    private void walk(String path, AclChange change, Consumer<String> onRefused) {
+        Attributes top = paths.attributes(path);
+        FsException.require(
+                top.type() != FileType.SYMLINK, Errno.EINVAL, path + " is a symbolic link");
+        var waiting = new ArrayDeque<Visit>(List.of(new Visit(path, top)));
+        while (!waiting.isEmpty()) {
+            Visit at = waiting.pop();
+            attempt(at, () -> apply(at.inode, change), onRefused);
+            if (at.inode.isDirectory()) {
+                attempt(at, () -> addEntries(at, waiting), onRefused);
+            }
+        }
+        files.fsyncDirectory(call, InodeId.ROOT, 0, false);
+    }
+
+    private static void attempt(Visit at, Runnable step, Consumer<String> onRefused) {
+        try {
+            step.run();
+        } catch (FsException e) {
+            switch (e.errno()) {
+                case EACCES, EPERM -> onRefused.accept(at.path);
+                case ENOENT, ESTALE -> {} // The inode was removed meanwhile.
+                default -> throw e;
+            }
+        }
+    }
+
+    private void addEntries(Visit directory, Deque<Visit> waiting) {
+        String prefix = directory.path.endsWith("/") ? directory.path : directory.path + "/";
+        for (Name name : paths.names(directory.inode.inode())) {
+            Attributes entry = paths.lookup(directory.inode.inode(), name);
+            if (entry != null) {
+                files.forget(entry.inode(), 1);
+                if (entry.type() != FileType.SYMLINK) {
+                    waiting.push(new Visit(prefix + name, entry));
+                }
+            }
+        }
+    }
+
+    private void apply(Attributes listed, AclChange change) {
+        // The mode may have changed since the listing.
+        Attributes inode = files.getAttributes(call, listed.inode()).attributes();
+        Acl before = acl(inode);
+        write(inode, Acl.ACCESS, before, change.of(before, inode));
+        if (inode.isDirectory()) {
+            Acl inherited = defaultAcl(inode);
+            Acl base = inherited == null ? before.withoutNames() : inherited;
+            write(inode, Acl.DEFAULT, base, change.of(base, inode));
+        }
+    }
+
+    private void write(Attributes inode, Name name, Acl before, Acl after) {
+        byte[] value = after.encode();
+        if (Arrays.equals(before.encode(), value)) {
+            return;
+        }
+        if (name.equals(Acl.DEFAULT) && after.isMinimal()) {
+            files.removeXattr(call, inode.inode(), name);
+        } else {
+            files.setXattr(call, inode.inode(), name, value, 0, false);
+        }
+    }
+}

@@ -1,0 +1,41 @@
+package org.keelfs.cli.pack;
+
+import org.jspecify.annotations.Nullable;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.session.UnitOptions;
+import org.keelfs.model.ErasureCode;
+import picocli.CommandLine.Option;
+
+/** The options that choose the form of packs. */
+public final class ParityOptions {
+    @Option(
+            names = "--parity",
+            paramLabel = "xor|K+M",
+            converter = UnitOptions.CodeConverter.class,
+            description =
+                    "Store K data and M parity fragments instead of replicas, such as 4+2; xor is 2+1.")
+    @Nullable ErasureCode code;
+
+    @Option(names = "--lz4", description = "Compress; needs --parity.")
+    boolean lz4;
+
+    /** Null: no code is given. Then {@code --lz4} is refused. */
+    public @Nullable ErasureCode code() {
+        refuseAlone(lz4, "--lz4");
+        return code;
+    }
+
+    public boolean lz4() {
+        return lz4;
+    }
+
+    /** Throws if an option is given without {@code --parity}. */
+    public void refuseAlone(boolean isGiven, String option) {
+        if (isGiven && code == null) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    option + " needs --parity, such as --parity xor or --parity 4+2");
+        }
+    }
+}

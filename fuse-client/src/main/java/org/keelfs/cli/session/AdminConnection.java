@@ -1,0 +1,522 @@
+package org.keelfs.cli.session;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.MessageLite;
+import com.google.protobuf.Parser;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.ExecutionException;
+import org.keelfs.base.Deadlines;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Plural;
+import org.keelfs.cli.host.ConfigFiles;
+import org.keelfs.cli.host.LoginFiles;
+import org.keelfs.config.TlsFiles;
+import org.keelfs.crypto.OneTimeSecret;
+import org.keelfs.report.PeopleReport;
+import org.keelfs.report.QuotaReport;
+import org.keelfs.rpc.LeaderFinder;
+import org.keelfs.rpc.RpcClient;
+import org.keelfs.rpc.RpcConfig;
+import org.keelfs.rpc.RpcException;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.RpcReply;
+import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.RpcTransport;
+import org.keelfs.security.tls.Role;
+import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.proto.AuditProto.AuditReadReply;
+import org.keelfs.wire.proto.AuditProto.AuditReadRequest;
+import org.keelfs.wire.proto.AuditProto.AuditVerifyReply;
+import org.keelfs.wire.proto.AuditProto.AuditVerifyRequest;
+import org.keelfs.wire.proto.KeysProto.ChangeKeysReply;
+import org.keelfs.wire.proto.KeysProto.ChangeKeysRequest;
+import org.keelfs.wire.proto.KeysProto.ReadKeysReply;
+import org.keelfs.wire.proto.KeysProto.ReadKeysRequest;
+import org.keelfs.wire.proto.MetadataProto.BackupReply;
+import org.keelfs.wire.proto.MetadataProto.BackupRequest;
+import org.keelfs.wire.proto.MetadataProto.CertificateStatus;
+import org.keelfs.wire.proto.MetadataProto.CertificatesReply;
+import org.keelfs.wire.proto.MetadataProto.CertificatesRequest;
+import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
+import org.keelfs.wire.proto.MetadataProto.DashboardReply;
+import org.keelfs.wire.proto.MetadataProto.DashboardRequest;
+import org.keelfs.wire.proto.MetadataProto.DiagnoseReply;
+import org.keelfs.wire.proto.MetadataProto.DiagnoseRequest;
+import org.keelfs.wire.proto.MetadataProto.EvictSessionReply;
+import org.keelfs.wire.proto.MetadataProto.EvictSessionRequest;
+import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
+import org.keelfs.wire.proto.MetadataProto.FsckReply;
+import org.keelfs.wire.proto.MetadataProto.FsckRequest;
+import org.keelfs.wire.proto.MetadataProto.HealReply;
+import org.keelfs.wire.proto.MetadataProto.HealRequest;
+import org.keelfs.wire.proto.MetadataProto.InviteReply;
+import org.keelfs.wire.proto.MetadataProto.InviteRequest;
+import org.keelfs.wire.proto.MetadataProto.NodeReply;
+import org.keelfs.wire.proto.MetadataProto.NodeStatus;
+import org.keelfs.wire.proto.MetadataProto.RemoveMemberReply;
+import org.keelfs.wire.proto.MetadataProto.RemoveMemberRequest;
+import org.keelfs.wire.proto.MetadataProto.RemoveNodeRequest;
+import org.keelfs.wire.proto.MetadataProto.RevokeReply;
+import org.keelfs.wire.proto.MetadataProto.RevokeRequest;
+import org.keelfs.wire.proto.MetadataProto.StatusReply;
+import org.keelfs.wire.proto.MetadataProto.StatusRequest;
+import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
+import org.keelfs.wire.proto.MetadataProto.VolumeReply;
+import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
+import org.keelfs.wire.proto.PeopleProto.ChangePeopleReply;
+import org.keelfs.wire.proto.PeopleProto.ChangePeopleRequest;
+import org.keelfs.wire.proto.PeopleProto.ListPeopleReply;
+import org.keelfs.wire.proto.PeopleProto.WhoAmIReply;
+import org.keelfs.wire.proto.PeopleProto.WhoAmIRequest;
+import org.keelfs.wire.proto.QuotaProto.ListQuotasReply;
+import org.keelfs.wire.proto.QuotaProto.SetQuotaReply;
+import org.keelfs.wire.proto.QuotaProto.SetQuotaRequest;
+import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsReply;
+import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsRequest;
+import org.keelfs.wire.proto.SnapshotProto.SnapshotReply;
+import org.keelfs.wire.proto.SnapshotProto.SnapshotRequest;
+import org.keelfs.wire.proto.VolumesProto.VolumeChangeReply;
+import org.keelfs.wire.proto.VolumesProto.VolumePasswdRequest;
+import org.keelfs.wire.proto.VolumesProto.VolumeRemoveRequest;
+
+/** Calls of an administrator to the leading metadata server, one at a time. */
+public final class AdminConnection implements AutoCloseable {
+    private static final long CALL_TIMEOUT_MS = 10_000;
+
+    /** Timeout for calls that count all chunks. 10 million chunks take a minute. */
+    private static final long COUNT_TIMEOUT_MS = 600_000;
+
+    /** Pause between attempts while a server starts. */
+    private static final long RETRY_MS = 100;
+
+    /** Broken connections that one call survives. */
+    private static final int REPEATS_MAX = 10;
+
+    private static final int COUNTED_LOOKS = 100;
+
+    private final RpcTransport transport;
+    private final LeaderFinder server;
+
+    public AdminConnection(AdminConfig config) throws IOException {
+        transport =
+                new RpcTransport(
+                        TlsFiles.load(
+                                config.ca(),
+                                config.cert(),
+                                config.key(),
+                                Role.ADMIN,
+                                Role.CLIENT,
+                                Role.PERSON),
+                        RpcConfig.DEFAULT);
+        server =
+                new LeaderFinder(
+                        transport,
+                        config.metadataHost(),
+                        config.metadataPort(),
+                        config.cert(),
+                        Thread::startVirtualThread);
+    }
+
+    /** A connection of the person who has logged in. */
+    public static AdminConnection of(LoginFiles login) throws IOException {
+        var _ = login.validUntil();
+        ConfigFiles.Metadata server = login.server();
+        return new AdminConnection(
+                new AdminConfig(
+                        server.host(), server.port(), login.ca(), login.cert(), login.key()));
+    }
+
+    public StatusReply status() throws InterruptedException {
+        return call(
+                RpcMethod.STATUS,
+                StatusRequest.newBuilder().setRootHosts(true).build(),
+                StatusReply.parser());
+    }
+
+    /** The first count of the chunks ends some time after the server's start: waits for that. */
+    public StatusReply countedStatus() throws InterruptedException {
+        StatusReply status = status();
+        for (int i = 0; i < COUNTED_LOOKS && !status.getCounted(); i++) {
+            pause();
+            status = status();
+        }
+        return status;
+    }
+
+    /** Throws if the answer is an error. */
+    public VolumeReply volume(VolumeRequest request) throws InterruptedException {
+        VolumeReply reply = call(RpcMethod.VOLUME, request, VolumeReply.parser());
+        if (request.hasCreate() && reply.getErrno() == Errno.EEXIST.number()) {
+            // The old leader may have created it. The keyring is random, so it identifies the call.
+            VolumeInfo wanted = request.getCreate();
+            VolumeReply found =
+                    volume(VolumeRequest.newBuilder().setInfo(wanted.getName()).build());
+            if (found.getVolumes(0).getKeyring().equals(wanted.getKeyring())) {
+                return found;
+            }
+        }
+        check(reply.getErrno(), reply.getMessage());
+        return reply;
+    }
+
+    /** Returns when the new keyring is durable. Throws if the answer is an error. */
+    public VolumeChangeReply replaceKeyring(VolumePasswdRequest request)
+            throws InterruptedException {
+        var reply = call(RpcMethod.VOLUME_PASSWD, request, VolumeChangeReply.parser());
+        check(reply.getErrno(), reply.getMessage());
+        return reply;
+    }
+
+    /**
+     * Removes a volume that existed a moment ago. An answer can be lost, so "no such volume" means
+     * done.
+     */
+    public VolumeChangeReply removeVolume(VolumeRemoveRequest request) throws InterruptedException {
+        var reply = call(RpcMethod.VOLUME_REMOVE, request, VolumeChangeReply.parser());
+        if (reply.getErrno() != Errno.ENOENT.number()) {
+            check(reply.getErrno(), reply.getMessage());
+        }
+        return reply;
+    }
+
+    /** The server counts all chunks before it answers. */
+    public NodeReply removeNode(RemoveNodeRequest request) throws InterruptedException {
+        List<NodeStatus> named =
+                status().getNodesList().stream()
+                        .filter(
+                                node ->
+                                        request.getId() == 0
+                                                ? node.getName().equals(request.getNode())
+                                                : node.getNode() == request.getId())
+                        .toList();
+        var reply = call(RpcMethod.REMOVE_NODE, request, COUNT_TIMEOUT_MS, NodeReply.parser());
+        if (reply.getErrno() == Errno.ENOENT.number() && named.size() == 1) {
+            // The old leader has removed the node, and its answer was lost.
+            NodeStatus node = named.getFirst();
+            return NodeReply.newBuilder()
+                    .setNode(node.getNode())
+                    .setName(node.getName())
+                    .setChunks(node.getChunks())
+                    .build();
+        }
+        check(reply.getErrno(), reply.getMessage());
+        return reply;
+    }
+
+    /** The server counts the node's chunks before it answers. */
+    public NodeReply changeNode(ChangeNodeRequest request) throws InterruptedException {
+        var reply = call(RpcMethod.CHANGE_NODE, request, COUNT_TIMEOUT_MS, NodeReply.parser());
+        check(reply.getErrno(), reply.getMessage());
+        return reply;
+    }
+
+    /** The leader's last answer to FIND_LEADER; without a leader, that of any server. */
+    public FindLeaderReply view() {
+        return server.view();
+    }
+
+    /** Host of the metadata server that answered last. */
+    public String host() {
+        return server.host();
+    }
+
+    public DashboardReply dashboard() throws InterruptedException {
+        var request = DashboardRequest.getDefaultInstance();
+        return call(RpcMethod.DASHBOARD, request, DashboardReply.parser());
+    }
+
+    /**
+     * Fetches the diagnosis of the metadata server or of one mount, a ZIP file.
+     *
+     * @param session of the mount; 0: the server
+     */
+    public byte[] diagnose(long session) throws InterruptedException {
+        return diagnose(server, session);
+    }
+
+    /** The same of a storage node. */
+    public byte[] diagnose(NodeStatus node) throws InterruptedException {
+        try (var connection =
+                transport.connectToNode(node.getName(), node.getHost(), node.getPort(), 1)) {
+            return diagnose(connection, 0);
+        }
+    }
+
+    private static byte[] diagnose(RpcClient from, long session) throws InterruptedException {
+        var request = DiagnoseRequest.newBuilder().setSession(session).build();
+        return call(from, RpcMethod.DIAGNOSE, request, CALL_TIMEOUT_MS, DiagnoseReply.parser())
+                .getZip()
+                .toByteArray();
+    }
+
+    public void heal(HealRequest request) throws InterruptedException {
+        call(RpcMethod.HEAL, request, HealReply.parser());
+    }
+
+    public EvictSessionReply evictSession(long session) throws InterruptedException {
+        return call(
+                RpcMethod.EVICT_SESSION,
+                EvictSessionRequest.newBuilder().setSession(session).build(),
+                EvictSessionReply.parser());
+    }
+
+    public InviteReply invite(InviteRequest request) throws InterruptedException {
+        var reply = call(RpcMethod.INVITE, request, InviteReply.parser());
+        check(reply.getErrno(), reply.getMessage());
+        return reply;
+    }
+
+    public void revoke(String name, boolean force) throws InterruptedException {
+        var request = RevokeRequest.newBuilder().setName(name).setForce(force).build();
+        var reply = call(RpcMethod.REVOKE, request, RevokeReply.parser());
+        check(reply.getErrno(), reply.getMessage());
+    }
+
+    /** Changes users, groups, roles or hosts. Throws if the answer is an error. */
+    public ChangePeopleReply changePeople(ChangePeopleRequest.Builder request)
+            throws InterruptedException {
+        if (Math.max(request.getNameBytes().size(), request.getGroupBytes().size())
+                > MessageLimits.CERTIFICATE_NAME_MAX) {
+            throw new FsException(Errno.EINVAL, "this name is too long");
+        }
+        request.setRequestId(ByteString.copyFrom(OneTimeSecret.random().bytes()));
+        var reply = call(RpcMethod.CHANGE_PEOPLE, request.build(), ChangePeopleReply.parser());
+        check(reply.getErrno(), reply.getMessage());
+        if (reply.getEndedSessions() > 0) {
+            System.err.printf(
+                    "%s lost a right and ended; unsent changes are lost%n",
+                    Plural.of(reply.getEndedSessions(), "session has", "sessions have"));
+        }
+        return reply;
+    }
+
+    /** The listings of users, groups, roles and hosts. */
+    public PeopleReport people() {
+        return new PeopleReport(
+                request -> {
+                    try {
+                        return call(RpcMethod.LIST_PEOPLE, request, ListPeopleReply.parser());
+                    } catch (InterruptedException e) {
+                        Thread.currentThread().interrupt();
+                        throw new FsException(Errno.EINTR, "interrupted", e);
+                    }
+                });
+    }
+
+    public void setQuota(SetQuotaRequest request) throws InterruptedException {
+        var reply = call(RpcMethod.SET_QUOTA, request, SetQuotaReply.parser());
+        check(reply.getErrno(), reply.getMessage());
+    }
+
+    public List<QuotaReport> quotas() {
+        return QuotaReport.all(
+                request -> {
+                    try {
+                        return call(RpcMethod.LIST_QUOTAS, request, ListQuotasReply.parser());
+                    } catch (InterruptedException e) {
+                        Thread.currentThread().interrupt();
+                        throw new FsException(Errno.EINTR, "interrupted", e);
+                    }
+                });
+    }
+
+    public WhoAmIReply whoAmI() throws InterruptedException {
+        return call(RpcMethod.WHO_AM_I, WhoAmIRequest.getDefaultInstance(), WhoAmIReply.parser());
+    }
+
+    /** The caller's slot and the members of a private volume. The reply may be an error. */
+    public ReadKeysReply readKeys(String volume) throws InterruptedException {
+        return call(
+                RpcMethod.READ_KEYS,
+                ReadKeysRequest.newBuilder().setVolume(volume).build(),
+                ReadKeysReply.parser());
+    }
+
+    /** Throws if the answer is an error. */
+    public void changeKeys(ChangeKeysRequest.Builder request) throws InterruptedException {
+        var reply = call(RpcMethod.CHANGE_KEYS, request.build(), ChangeKeysReply.parser());
+        check(reply.getErrno(), reply.getMessage());
+    }
+
+    /** All certificates that the server knows, by name. */
+    public List<CertificateStatus> certificates() throws InterruptedException {
+        List<CertificateStatus> all = new ArrayList<>();
+        CertificatesReply page;
+        do {
+            String after = all.isEmpty() ? "" : all.getLast().getName();
+            var request = CertificatesRequest.newBuilder().setAfter(after).build();
+            page = call(RpcMethod.CERTIFICATES, request, CertificatesReply.parser());
+            all.addAll(page.getCertificatesList());
+        } while (page.getCertificatesCount() > 0);
+        return all;
+    }
+
+    /**
+     * Removes a metadata server that was a member a moment ago. The leader may remove itself, so
+     * the answer can be lost: the call is repeated, and "no such member" then means done.
+     */
+    public void removeMember(String name) throws InterruptedException {
+        var request = RemoveMemberRequest.newBuilder().setName(name).build();
+        var reply = call(RpcMethod.REMOVE_MEMBER, request, RemoveMemberReply.parser());
+        if (reply.getErrno() != Errno.ENOENT.number()) {
+            check(reply.getErrno(), reply.getMessage());
+        }
+    }
+
+    /** The next piece of a backup. The first one waits for a checkpoint of the database. */
+    public BackupReply backup(long offset) throws InterruptedException {
+        var request = BackupRequest.newBuilder().setOffset(offset).build();
+        return call(RpcMethod.BACKUP, request, COUNT_TIMEOUT_MS, BackupReply.parser());
+    }
+
+    public AuditReadReply readAudit(AuditReadRequest request) throws InterruptedException {
+        return call(RpcMethod.AUDIT_READ, request, AuditReadReply.parser());
+    }
+
+    public AuditVerifyReply verifyAudit(AuditVerifyRequest request) throws InterruptedException {
+        return call(RpcMethod.AUDIT_VERIFY, request, AuditVerifyReply.parser());
+    }
+
+    /** Begins a check, or asks how far it is. */
+    public FsckReply fsck(FsckRequest request) throws InterruptedException {
+        return call(RpcMethod.FSCK, request, FsckReply.parser());
+    }
+
+    private static void check(int number, String message) {
+        if (number != 0) {
+            Errno errno = Errno.of(number);
+            throw new FsException(errno, message.isEmpty() ? errno.name() : message);
+        }
+    }
+
+    /** Waits until the server answers. Throws the last failure when the time is over. */
+    public StatusReply awaitStatus(long timeoutMs) throws InterruptedException {
+        return awaitStatus(timeoutMs, () -> {});
+    }
+
+    /**
+     * The same for a server that was just started.
+     *
+     * @param check throws when the server has ended
+     */
+    public StatusReply awaitStatus(long timeoutMs, Runnable check) throws InterruptedException {
+        long deadlineNs = System.nanoTime() + timeoutMs * 1_000_000;
+        while (true) {
+            try {
+                return status();
+            } catch (RpcException e) {
+                if (!mayBeStarting(e) || System.nanoTime() > deadlineNs) {
+                    throw e;
+                }
+            }
+            check.run();
+            pause();
+        }
+    }
+
+    /** Whether a server that still starts would fail a call in this way. */
+    public static boolean mayBeStarting(RpcException failure) {
+        return switch (failure.status()) {
+            case UNREACHABLE, DEADLINE, BUSY, NOT_LEADER -> true;
+            default -> false;
+        };
+    }
+
+    public static void pause() throws InterruptedException {
+        java.util.concurrent.TimeUnit.MILLISECONDS.sleep(RETRY_MS);
+    }
+
+    private <M extends MessageLite> M call(RpcMethod method, MessageLite body, Parser<M> parser)
+            throws InterruptedException {
+        return call(method, body, CALL_TIMEOUT_MS, parser);
+    }
+
+    /** Repeats the call after a failover. So a second execution of a call must do no harm. */
+    private <M extends MessageLite> M call(
+            RpcMethod method, MessageLite body, long timeoutMs, Parser<M> parser)
+            throws InterruptedException {
+        // A snapshot waits for the suspension of a silent mount.
+        long busyMs = method == RpcMethod.SNAPSHOT ? Deadlines.ATTEMPT_MAX_MS : CALL_TIMEOUT_MS;
+        long busyUntilNs = System.nanoTime() + busyMs * 1_000_000;
+        int broken = 0;
+        while (true) {
+            try {
+                return call(server, method, body, timeoutMs, parser);
+            } catch (RpcException e) {
+                if (e.status() == RpcStatus.UNREACHABLE && broken < repeatsMax()) {
+                    broken++;
+                    busyUntilNs = System.nanoTime() + busyMs * 1_000_000;
+                } else if (e.status() != RpcStatus.BUSY || System.nanoTime() - busyUntilNs > 0) {
+                    throw e;
+                }
+            }
+            // A new leader answers BUSY to orders until its nodes have registered.
+            pause();
+        }
+    }
+
+    /** A single server that has answered gets one repeat: it may be changing to a group. */
+    private int repeatsMax() {
+        FindLeaderReply view = view();
+        return view.getGroup().isEmpty() ? Math.min(1, view.getMembersCount()) : REPEATS_MAX;
+    }
+
+    private static <M extends MessageLite> M call(
+            RpcClient to, RpcMethod method, MessageLite body, long timeoutMs, Parser<M> parser)
+            throws InterruptedException {
+        RpcReply reply;
+        try {
+            reply = to.call(method, body, timeoutMs).get();
+        } catch (ExecutionException e) {
+            if (e.getCause() instanceof RpcException failure) {
+                throw failure;
+            }
+            throw new IllegalStateException(e);
+        }
+        try {
+            return reply.decode(parser);
+        } finally {
+            reply.release();
+        }
+    }
+
+    @Override
+    public void close() {
+        transport.close();
+    }
+
+    /** The names of the volumes that have a password. */
+    public List<String> ordinaryVolumes() throws InterruptedException {
+        return volume(VolumeRequest.newBuilder().setList(true).build()).getVolumesList().stream()
+                .filter(each -> each.getOwner().isEmpty())
+                .map(each -> each.getName())
+                .toList();
+    }
+
+    /** Creates or deletes a snapshot, or sets the schedule. Throws if the answer is an error. */
+    public SnapshotReply changeSnapshots(SnapshotRequest.Builder request)
+            throws InterruptedException {
+        var reply =
+                call(RpcMethod.SNAPSHOT, request.build(), COUNT_TIMEOUT_MS, SnapshotReply.parser());
+        check(reply.getErrno(), reply.getMessage());
+        return reply;
+    }
+
+    /**
+     * @param space whether the server counts the space that each snapshot holds
+     */
+    public ListSnapshotsReply snapshots(String volume, boolean space) throws InterruptedException {
+        var request = ListSnapshotsRequest.newBuilder().setVolume(volume).setSpace(space).build();
+        var reply =
+                call(
+                        RpcMethod.LIST_SNAPSHOTS,
+                        request,
+                        space ? COUNT_TIMEOUT_MS : CALL_TIMEOUT_MS,
+                        ListSnapshotsReply.parser());
+        check(reply.getErrno(), reply.getMessage());
+        return reply;
+    }
+}

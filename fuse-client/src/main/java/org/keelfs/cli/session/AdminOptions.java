@@ -1,0 +1,93 @@
+package org.keelfs.cli.session;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.cli.host.InstallPaths;
+import org.keelfs.cli.host.LoginFiles;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.config.ConfigFile;
+import picocli.CommandLine.Option;
+
+/** Options of commands that call the metadata server as an administrator. */
+public final class AdminOptions {
+    @Option(
+            names = "--dir",
+            paramLabel = "DIR",
+            description = {
+                "A directory that scripts/up or `keelfs cluster` made;",
+                "default: /etc/keelfs, or ./run in a checkout."
+            })
+    @Nullable Path dir;
+
+    @Option(
+            names = "--config",
+            paramLabel = "FILE",
+            description = "Where the cluster is; default: admin.yaml of that directory.")
+    @Nullable Path config;
+
+    /** Whether the command line names an administrator's settings. */
+    public boolean isGiven() {
+        return dir != null || config != null;
+    }
+
+    public InstallPaths paths() {
+        return InstallPaths.of(dir);
+    }
+
+    /** A connection to the metadata server. It connects with the first call. */
+    public AdminConnection connect() throws Exception {
+        if (isPerson()) {
+            throw new CliException(
+                    ExitCode.REFUSED,
+                    "only an administrator runs this command: your login is not enough; see --dir");
+        }
+        return new AdminConnection(load());
+    }
+
+    /**
+     * The same, or a connection of the person who has logged in, if she has no administrator's
+     * files and names none.
+     */
+    public AdminConnection connectAsAdminOrPerson() throws Exception {
+        if (isPerson()) {
+            return AdminConnection.of(LoginFiles.ofThisUser());
+        }
+        if (!isGiven() && Files.notExists(paths().admin())) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "you are not logged in, and there is no "
+                            + paths().admin()
+                            + ": run `keelfs login`, or give --dir");
+        }
+        return connect();
+    }
+
+    public boolean isPerson() {
+        return !isGiven()
+                && LoginFiles.ofThisUser().isLoggedIn()
+                && !(Files.isReadable(paths().admin()) && Files.isReadable(load().key()));
+    }
+
+    public AdminConfig load() {
+        if (!isGiven() && Files.notExists(paths().admin())) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "there is no "
+                            + paths().admin()
+                            + ": run this command on a host with a metadata server, or give --dir");
+        }
+        return ConfigFile.load(config == null ? paths().admin() : config, AdminConfig.class);
+    }
+
+    /** A connection with the administrator's files of a host. Null: this user cannot read them. */
+    public static @Nullable AdminConnection tryConnect(InstallPaths paths) throws IOException {
+        AdminConfig found =
+                Files.isReadable(paths.admin())
+                        ? ConfigFile.load(paths.admin(), AdminConfig.class)
+                        : null;
+        return found != null && Files.isReadable(found.key()) ? new AdminConnection(found) : null;
+    }
+}

@@ -1,0 +1,113 @@
+package org.keelfs.cli.session;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.cli.host.ConfigFiles;
+import org.keelfs.cli.host.InstallPaths;
+import org.keelfs.cli.host.LoginFiles;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.client.mount.MountConfig;
+import org.keelfs.config.ConfigFile;
+
+/**
+ * Configuration of a client from a file, the environment and the command line. The command line
+ * wins.
+ */
+public final class ClientSettings {
+    /** The first volume of a cluster, and the default of commands. */
+    public static final String MAIN_VOLUME = "main";
+
+    private final @Nullable Path file;
+    private final Map<String, String> options = new HashMap<>();
+
+    public ClientSettings(@Nullable Path file) {
+        this.file = file;
+    }
+
+    /**
+     * The settings of the person who has logged in.
+     *
+     * @param volume null: her only volume, or else "main"
+     */
+    public static ClientSettings of(LoginFiles login, @Nullable String volume) throws IOException {
+        var _ = login.validUntil();
+        List<String> keys = login.volumes();
+        String name =
+                Objects.requireNonNullElse(
+                        volume, keys.size() == 1 ? keys.getFirst() : MAIN_VOLUME);
+        if (!keys.contains(name)) {
+            throw new CliException(
+                    ExitCode.NOT_FOUND,
+                    "%s has no key of a volume '%s' on this device; see `keelfs whoami`"
+                            .formatted(login.address().user(), name));
+        }
+        var settings = new ClientSettings(null);
+        settings.set("volume", name);
+        settings.set("metadata-host", login.server().host());
+        settings.set("metadata-port", Integer.toString(login.server().port()));
+        settings.set("ca", login.ca().toString());
+        settings.set("cert", login.cert().toString());
+        settings.set("key", login.key().toString());
+        settings.set("password-file", login.secret(name).toString());
+        settings.set("allow-other", "false");
+        // A login has no file of settings. Its host may have joined with a rack.
+        Path host = InstallPaths.of(null).client();
+        if (Files.isReadable(host) && System.getenv(ConfigFile.environmentName("rack")) == null) {
+            settings.set("rack", ConfigFiles.setting(host, "rack"));
+        }
+        return settings;
+    }
+
+    /** Sets a value by its name in the file. */
+    public void set(String key, String value) {
+        options.put(key, value);
+    }
+
+    /** Options of mount(8) that need no action here. */
+    private static final Set<String> IGNORED =
+            Set.of("defaults", "relatime", "auto", "noauto", "nofail", "_netdev");
+
+    /** Words of mount(8) that reverse another one. */
+    private static final Map<String, String> OPPOSITES =
+            Map.of(
+                    "rw", "ro",
+                    "suid", "nosuid",
+                    "dev", "nodev",
+                    "exec", "noexec",
+                    "atime", "noatime",
+                    "diratime", "nodiratime");
+
+    /**
+     * Sets an option of {@code -o}: {@code key=value}, {@code key} for true, or a word of mount(8).
+     */
+    public void setOption(String option) {
+        String opposite = OPPOSITES.get(option);
+        if (opposite != null) {
+            set(opposite, "false");
+            return;
+        }
+        if (IGNORED.contains(option)) {
+            return;
+        }
+        int equals = option.indexOf('=');
+        String key = (equals < 0 ? option : option.substring(0, equals)).replace('_', '-');
+        if (!ConfigFile.hasSetting(MountConfig.class, key)) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "unknown mount option '" + key + "' (see keelfs config describe mount)");
+        }
+        set(key, equals < 0 ? "true" : option.substring(equals + 1));
+    }
+
+    public MountConfig conclude() {
+        return ConfigFile.load(file, MountConfig.class, System.getenv(), options);
+    }
+}

@@ -1,0 +1,79 @@
+package org.keelfs.cli.session;
+
+import java.time.Duration;
+import org.keelfs.base.FsException;
+import org.keelfs.config.Quantity;
+import org.keelfs.model.ErasureCode;
+import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.TypeConversionException;
+
+/** Converters for options that take a time or a size, in the units of settings. */
+public final class UnitOptions {
+    private UnitOptions() {}
+
+    /** A time such as {@code 30m}. */
+    public static final class Time implements ITypeConverter<Duration> {
+        @Override
+        public Duration convert(String text) {
+            return Duration.ofMillis(parse(Quantity.TIME, text, "3650d"));
+        }
+    }
+
+    /** Bytes per second, such as {@code 200M}. */
+    public static final class Rate implements ITypeConverter<Long> {
+        @Override
+        public Long convert(String text) {
+            return parse(Quantity.SIZE, text, "1T");
+        }
+    }
+
+    /** An age such as {@code 7d}, in milliseconds. It may be zero. */
+    public static final class Age implements ITypeConverter<Long> {
+        @Override
+        public Long convert(String text) {
+            return text.matches("0[smhd]?") ? 0 : parse(Quantity.TIME, text, "3650d");
+        }
+    }
+
+    /** The size of a part of a chunk, bytes. It may be zero. */
+    public static final class PartSize implements ITypeConverter<Long> {
+        @Override
+        public Long convert(String text) {
+            return text.matches("0[BKM]?") ? 0 : parse(Quantity.SIZE, text, "64M");
+        }
+    }
+
+    /** The size of a block device or a quota, bytes. */
+    public static final class DeviceSize implements ITypeConverter<Long> {
+        @Override
+        public Long convert(String text) {
+            return parse(Quantity.SIZE, text, "1024T");
+        }
+    }
+
+    /** The bound keeps the server's sums and conversions to nanoseconds from overflowing. */
+    private static long parse(Quantity quantity, String text, String max) {
+        try {
+            long value = quantity.parse(text);
+            if (value == 0 || value > quantity.parse(max)) {
+                throw new TypeConversionException(
+                        "'%s' must be above 0 and at most %s".formatted(text, max));
+            }
+            return value;
+        } catch (IllegalArgumentException e) {
+            throw new TypeConversionException(e.getMessage());
+        }
+    }
+
+    /** Reads the value of {@code --parity}. */
+    public static final class CodeConverter implements ITypeConverter<ErasureCode> {
+        @Override
+        public ErasureCode convert(String text) {
+            try {
+                return ErasureCode.parse(text);
+            } catch (FsException e) {
+                throw new TypeConversionException(e.getMessage());
+            }
+        }
+    }
+}

@@ -1,0 +1,377 @@
+package org.keelfs.cli.session;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Plural;
+import org.keelfs.cli.host.InstallPaths;
+import org.keelfs.cli.host.LoginFiles;
+import org.keelfs.cli.host.MountTable;
+import org.keelfs.cli.host.Owner;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.client.api.Call;
+import org.keelfs.client.api.FileSystem;
+import org.keelfs.client.block.BlockDevices;
+import org.keelfs.client.mount.ClientKind;
+import org.keelfs.client.mount.ClientStack;
+import org.keelfs.client.mount.MountConfig;
+import org.keelfs.client.mount.VolumeSnapshots;
+import org.keelfs.client.pack.ChunkMapComparison;
+import org.keelfs.client.pack.Packer;
+import org.keelfs.client.volume.VolumeFiles;
+import org.keelfs.config.ConfigFile;
+import org.keelfs.model.Attributes;
+import org.keelfs.model.Caller;
+import org.keelfs.model.SessionRights;
+import org.keelfs.model.VolumeRole;
+import org.keelfs.wire.proto.MetadataProto.PackRunCounts;
+import org.keelfs.wire.proto.PeopleProto.NamedId;
+import org.keelfs.wire.proto.PeopleProto.ResolveNamesRequest;
+import picocli.CommandLine.Option;
+
+/** A client without a mount, for one command. */
+public final class VolumeSession implements AutoCloseable {
+    private static final int UMASK = 022;
+
+    private final ClientStack stack;
+    private final Call call;
+    private final VolumeFiles files;
+    private final BlockDevices devices;
+
+    /** Options of commands that work on the files of a volume. */
+    public static final class Options {
+        @Option(
+                names = "--dir",
+                paramLabel = "DIR",
+                description = {
+                    "A directory that scripts/up or `keelfs cluster` made;",
+                    "default: /etc/keelfs, or ./run in a checkout."
+                })
+        @Nullable Path dir;
+
+        @Option(
+                names = "--config",
+                paramLabel = "FILE",
+                description =
+                        "Configuration of a mount; default: your login, else client.yaml of that directory.")
+        @Nullable Path config;
+
+        @Option(
+                names = "--volume",
+                paramLabel = "VOLUME",
+                description = "Name of the volume; default: the one of the configuration.")
+        @Nullable String volume;
+
+        @Option(
+                names = "--transport",
+                paramLabel = "PROTOCOL",
+                description = "tcp or quic; default: the one of the configuration, else tcp.")
+        @Nullable String transport;
+
+        /** The files of this host. */
+        public InstallPaths paths() {
+            return InstallPaths.of(dir);
+        }
+
+        /** Whether a configuration or a volume is named. */
+        public boolean namesVolume() {
+            return config != null || volume != null;
+        }
+
+        /** Whether a directory, a configuration or a volume is named. */
+        public boolean isGiven() {
+            return dir != null || namesVolume();
+        }
+
+        /** The options that name the cluster and the volume, as arguments for a child process. */
+        public List<String> arguments() {
+            var arguments = new ArrayList<String>();
+            if (dir != null) {
+                arguments.add("--dir=" + dir);
+            }
+            if (config != null) {
+                arguments.add("--config=" + config);
+            }
+            if (volume != null) {
+                arguments.add("--volume=" + volume);
+            }
+            return arguments;
+        }
+
+        /** Whether the command would use the login of a person. */
+        public boolean usesLogin() {
+            return config == null && dir == null && LoginFiles.ofThisUser().isLoggedIn();
+        }
+
+        /** The same options for a volume of this host, without the login of a person. */
+        public Options ofHost(String name) {
+            var other = new Options();
+            other.config = paths().client();
+            other.volume = name;
+            other.transport = transport;
+            return other;
+        }
+
+        /** The settings, for a use without a session. */
+        public MountConfig hostSettings() throws IOException {
+            ClientSettings settings = settings(Map.of());
+            // The setting is required, but only a session keeps a state.
+            settings.set("state-dir", paths().client().toString());
+            return settings.conclude();
+        }
+
+        /**
+         * A connection that needs no key of the volume: with the login, else with the
+         * administrator's files, else as this host.
+         */
+        public VolumeConnection connect() throws IOException {
+            AdminConnection admin =
+                    config == null && !usesLogin() ? AdminOptions.tryConnect(paths()) : null;
+            if (admin != null) {
+                Map<String, String> host =
+                        Files.isReadable(paths().client())
+                                ? ConfigFile.read(paths().client())
+                                : Map.of();
+                return new VolumeConnection(
+                        admin,
+                        volume == null
+                                ? host.getOrDefault("volume", ClientSettings.MAIN_VOLUME)
+                                : volume);
+            }
+            MountConfig host = hostSettings();
+            return new VolumeConnection(
+                    new AdminConnection(
+                            new AdminConfig(
+                                    host.metadataHost(),
+                                    host.metadataPort(),
+                                    host.ca(),
+                                    host.cert(),
+                                    host.key())),
+                    host.volume());
+        }
+
+        /** The given options, each behind a space, for a command that a message suggests. */
+        public String words() {
+            return (dir == null ? "" : " --dir " + dir)
+                    + (config == null ? "" : " --config " + config)
+                    + (volume == null ? "" : " --volume " + volume);
+        }
+
+        /** The same options for the volume of a path. */
+        public Options of(VolumePath path) {
+            var other = new Options();
+            other.dir = dir;
+            other.config = config;
+            other.transport = transport;
+            other.volume = volume;
+            if (path.mount() instanceof MountTable.VolumeMount mount) {
+                if (volume != null && !volume.equals(mount.volume())) {
+                    throw new CliException(
+                            ExitCode.USAGE,
+                            "%s is on a mount of the volume %s, not of %s"
+                                    .formatted(path, mount.volume(), volume));
+                }
+                other.volume = mount.volume();
+            }
+            return other;
+        }
+
+        public VolumeSession open() throws IOException {
+            return open("(command)", Map.of());
+        }
+
+        /**
+         * Opens a session that waits through outages, as a mount does.
+         *
+         * @param purpose names this client in {@code keelfs status}
+         */
+        public VolumeSession openDaemon(String purpose) throws IOException {
+            return open(ClientKind.DAEMON, purpose, Map.of());
+        }
+
+        private ClientSettings settings(Map<String, String> overrides) throws IOException {
+            LoginFiles login = LoginFiles.ofThisUser();
+            if (config == null && dir == null && !login.isLoggedIn()) {
+                Path usual = InstallPaths.of(null).client();
+                if (Files.notExists(usual)) {
+                    throw new CliException(
+                            ExitCode.USAGE,
+                            "you are not logged in, and there is no "
+                                    + usual
+                                    + ": run `keelfs login`, or give --dir");
+                }
+            }
+            var settings =
+                    usesLogin()
+                            ? ClientSettings.of(login, volume)
+                            : new ClientSettings(
+                                    config == null ? InstallPaths.of(dir).client() : config);
+            overrides.forEach(settings::set);
+            if (transport != null) {
+                settings.set("transport", transport);
+            }
+            if (volume != null) {
+                settings.set("volume", volume);
+            }
+            return settings;
+        }
+
+        /**
+         * @param overrides settings that replace those of the configuration
+         */
+        public VolumeSession open(String purpose, Map<String, String> overrides)
+                throws IOException {
+            return open(ClientKind.COMMAND, purpose, overrides);
+        }
+
+        private VolumeSession open(ClientKind kind, String purpose, Map<String, String> overrides)
+                throws IOException {
+            ClientSettings settings = settings(overrides);
+            // Each command has an identity of its own: several commands may run at once, and beside
+            // mounts.
+            Path stateDir = Files.createTempDirectory("keelfs-client-");
+            settings.set("state-dir", stateDir.toString());
+            // At the end of the process, also by Ctrl-C.
+            Runtime.getRuntime().addShutdownHook(new Thread(() -> remove(stateDir)));
+            ClientStack stack = ClientStack.open(settings.conclude(), kind, purpose);
+            Runtime.getRuntime().addShutdownHook(new Thread(stack::abandon));
+            return new VolumeSession(stack);
+        }
+    }
+
+    private VolumeSession(ClientStack stack) throws IOException {
+        this.stack = stack;
+        int pid = Math.toIntExact(ProcessHandle.current().pid());
+        this.call = new Call(caller(), pid, UMASK, true);
+        this.files = new VolumeFiles(stack.fileSystem(), call);
+        this.devices = stack.devices(call);
+    }
+
+    /**
+     * Adds to an I/O error why a node cannot be reached by QUIC. A timeout does not name a cause.
+     */
+    public FsException explained(FsException error) {
+        String failure = stack.quicFailure();
+        String message = String.valueOf(error.getMessage());
+        return error.errno() != Errno.EIO || failure == null || message.contains("UDP port")
+                ? error
+                : new FsException(Errno.EIO, message + " [" + failure + "]", error);
+    }
+
+    /** All parts of this client. */
+    public ClientStack stack() {
+        return stack;
+    }
+
+    public List<NamedId> resolve(ResolveNamesRequest.Builder request) {
+        return stack.resolve(request.build());
+    }
+
+    public BlockDevices devices() {
+        return devices;
+    }
+
+    /** {@link ClientStack#writeBackSteps}. */
+    public long writeBackSteps() {
+        return stack.writeBackSteps();
+    }
+
+    public VolumeFiles files() {
+        return files;
+    }
+
+    public VolumeSnapshots snapshots() {
+        return stack.snapshots();
+    }
+
+    public FileSystem fileSystem() {
+        return stack.fileSystem();
+    }
+
+    /** The user of this command, for calls of the file system. */
+    public Call call() {
+        return call;
+    }
+
+    /** Makes all changes durable. Throws if a change cannot be saved, or was lost before. */
+    public void sync() {
+        int missing = stack.flush().size() + stack.vfs().finalFlush().lost().size();
+        if (missing > 0) {
+            throw new CliException(
+                    ExitCode.UNSAVED,
+                    "could not save the changes of " + Plural.of(missing, "file"));
+        }
+    }
+
+    /** Tells which files share their chunks. */
+    public ChunkMapComparison chunkMaps() {
+        return stack.chunkMaps();
+    }
+
+    /** Tells the metadata server what a packer does, for the dashboard. */
+    public void reportPackRun(Supplier<PackRunCounts> counts) {
+        stack.inspector().reportPackRun(counts);
+    }
+
+    /** A new packer. The caller closes it. */
+    public Packer packer() {
+        return stack.packer();
+    }
+
+    /** Whether the server lets this session write a file. It lets the owner write with any mode. */
+    public boolean mayWrite(Attributes file) {
+        SessionRights rights = stack.fileSystem().rights();
+        return (rights.role() != VolumeRole.READER && rights.hasUid(file.uid()))
+                || stack.checked().mayWrite(call, file.inode());
+    }
+
+    /** The user of this command. */
+    private static Caller caller() throws IOException {
+        Owner user = Owner.ofThisProcess();
+        for (String line : Files.readAllLines(Path.of("/proc/self/status"))) {
+            if (line.startsWith("Groups:")) {
+                Stream<String> groups = Stream.of(line.split("\\s+")).skip(1);
+                return new Caller(
+                        user.uid(),
+                        user.gid(),
+                        groups.mapToInt(Integer::parseUnsignedInt).toArray());
+            }
+        }
+        throw new IOException("/proc/self/status names no groups");
+    }
+
+    @Override
+    public void close() {
+        List<String> unsaved;
+        try {
+            unsaved = stack.flush();
+        } finally {
+            stack.close();
+        }
+        if (!unsaved.isEmpty()) {
+            throw new CliException(
+                    ExitCode.UNSAVED, "could not save " + String.join(", ", unsaved));
+        }
+    }
+
+    private static void remove(Path directory) {
+        try (Stream<Path> all = Files.walk(directory)) {
+            for (Path path : all.sorted(Comparator.reverseOrder()).toList()) {
+                Files.deleteIfExists(path);
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+}

@@ -1,0 +1,154 @@
+package org.keelfs.cli.volume;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.Locale;
+import java.util.TreeMap;
+import java.util.concurrent.Callable;
+import org.keelfs.base.Printable;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOutput;
+import org.keelfs.cli.output.Table;
+import org.keelfs.crypto.PrivateKeys;
+import org.keelfs.wire.RightsCodec;
+import org.keelfs.wire.proto.KeysProto.MemberSlot;
+import org.keelfs.wire.proto.KeysProto.ReadKeysReply;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The commands on the members of a private volume. */
+final class MemberCommands {
+    private static final String VOLUME = "Name of the private volume.";
+
+    private MemberCommands() {}
+
+    @Command(
+            name = "revoke",
+            description = {
+                "Takes a private volume back from a member. Her mounts end.",
+                "She cannot read contents that are written after this command has returned, even with all disks. Names stay readable to her."
+            })
+    static final class RevokeMember implements Callable<Integer> {
+        @Parameters(index = "0", paramLabel = "VOLUME", description = VOLUME)
+        String name = "";
+
+        @Parameters(index = "1", paramLabel = "USER", description = "Name of the member.")
+        String user = "";
+
+        @Override
+        public Integer call() throws Exception {
+            try (var volume = PrivateVolume.of(name)) {
+                ReadKeysReply present = volume.read();
+                SlotChange change = volume.begin(present);
+                if (user.equals(present.getOwner())) {
+                    throw new CliException(
+                            ExitCode.USAGE,
+                            "the owner stays a member; `keelfs volume remove` deletes the volume");
+                }
+                if (!change.revoke(user)) {
+                    // An interrupted revocation still has to wait.
+                    volume.awaitMounts();
+                    throw new CliException(
+                            ExitCode.NOT_FOUND,
+                            "%s is no member of '%s'; if she was one and you did not revoke her, run `keelfs volume rekey %2$s`"
+                                    .formatted(Printable.of(user), name));
+                }
+                volume.commit(change);
+                volume.awaitMounts();
+            }
+            System.err.printf("%s cannot read what is written to %s from now on%n", user, name);
+            return ExitCode.OK;
+        }
+    }
+
+    @Command(
+            name = "rekey",
+            description = {
+                "Gives a private volume a new key for later writes. Nothing is encrypted again.",
+                "A volume needs this when a restore of the metadata has undone a revocation. You then grant each member anew."
+            })
+    static final class Rekey implements Callable<Integer> {
+        @Parameters(paramLabel = "VOLUME", description = VOLUME)
+        String name = "";
+
+        @Override
+        public Integer call() throws Exception {
+            try (var volume = PrivateVolume.of(name)) {
+                SlotChange change = volume.begin(volume.read());
+                change.advance();
+                volume.commit(change);
+                volume.awaitMounts();
+            }
+            System.err.println(name + " has a new key");
+            return ExitCode.OK;
+        }
+    }
+
+    @Command(name = "members", description = "Lists the members of a private volume.")
+    static final class ListMembers implements Callable<Integer> {
+        @Parameters(paramLabel = "VOLUME", description = VOLUME)
+        String name = "";
+
+        @Option(names = "--json", description = "Print a JSON array.")
+        boolean json;
+
+        /**
+         * @param needsGrant the owner's keys lack her secret, so the next revocation would drop her
+         */
+        private record ListedMember(String user, String role, boolean needsGrant) {}
+
+        @Override
+        public Integer call() throws Exception {
+            List<ListedMember> members;
+            try (var volume = PrivateVolume.of(name)) {
+                members = list(volume);
+            }
+            if (json) {
+                JsonOutput.print(members);
+                return ExitCode.OK;
+            }
+            var table = new Table().left("USER", "ROLE");
+            members.forEach(
+                    each ->
+                            table.add(
+                                    each.user,
+                                    each.role + (each.needsGrant ? ", needs a new grant" : "")));
+            table.print();
+            return ExitCode.OK;
+        }
+
+        /** The owner's own list comes first: a server could hide a member who gets each new key. */
+        private static List<ListedMember> list(PrivateVolume volume)
+                throws IOException, InterruptedException {
+            ReadKeysReply present = volume.read();
+            if (present.getLastGeneration() > present.getGeneration()) {
+                System.err.println(
+                        "this list is from a backup, and may have former members; the owner runs `keelfs volume rekey`");
+            }
+            PrivateKeys keys = volume.isOwner(present) ? volume.tryOpen(present) : null;
+            var all = new TreeMap<String, ListedMember>();
+            if (keys != null) {
+                keys.members()
+                        .keySet()
+                        .forEach(user -> all.put(user, new ListedMember(user, "removed", false)));
+            }
+            for (MemberSlot each : present.getMembersList()) {
+                String user = each.getUser();
+                boolean owns = user.equals(present.getOwner());
+                String role =
+                        owns
+                                ? "owner"
+                                : RightsCodec.decode(each.getRole())
+                                        .name()
+                                        .toLowerCase(Locale.ROOT);
+                all.put(
+                        user,
+                        new ListedMember(
+                                user, role, keys != null && !owns && !all.containsKey(user)));
+            }
+            return List.copyOf(all.values());
+        }
+    }
+}

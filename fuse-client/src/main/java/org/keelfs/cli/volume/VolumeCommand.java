@@ -1,0 +1,207 @@
+package org.keelfs.cli.volume;
+
+import com.google.protobuf.ByteString;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.cli.host.Owner;
+import org.keelfs.cli.host.PasswordFile;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.session.AdminConnection;
+import org.keelfs.cli.session.AdminOptions;
+import org.keelfs.cli.session.ClientSettings;
+import org.keelfs.crypto.Keyring;
+import org.keelfs.crypto.MasterKey;
+import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
+import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The command {@code keelfs volume}. */
+@Command(
+        name = "volume",
+        description =
+                "Makes, shares and removes volumes: file systems of their own, each with its key.",
+        subcommands = {
+            VolumeCommand.Create.class,
+            VolumeListing.ListVolumes.class,
+            VolumeListing.ShowVolume.class,
+            VolumePasswd.class,
+            VolumeRemove.class,
+            VolumeGrant.class,
+            VolumeAccept.class,
+            MemberCommands.RevokeMember.class,
+            MemberCommands.ListMembers.class,
+            MemberCommands.Rekey.class
+        })
+public final class VolumeCommand {
+    private static final int MIB = 1 << 20;
+    private static final int CHUNK_MIB = 64;
+
+    @Command(
+            name = "create",
+            description =
+                    "Makes a volume. Its master key is random and leaves this process only"
+                            + " encrypted under the password.")
+    static final class Create implements Callable<Integer> {
+        @Mixin AdminOptions admin = new AdminOptions();
+
+        @Parameters(paramLabel = "VOLUME", description = "Name of the volume.")
+        String name = "";
+
+        @Option(
+                names = "--replicas",
+                paramLabel = "R",
+                defaultValue = "3",
+                description = "Replicas of each chunk; default: ${DEFAULT-VALUE}.")
+        int replicas;
+
+        @Option(
+                names = "--chunk-mib",
+                paramLabel = "MIB",
+                defaultValue = "" + CHUNK_MIB,
+                description = "Size of a chunk, 1 to 64; default: ${DEFAULT-VALUE}.")
+        int chunkMib;
+
+        @Option(
+                names = "--owner",
+                paramLabel = "UID:GID",
+                description = "Owner of the root directory, as numbers; default: the calling user.")
+        @Nullable String owner;
+
+        @Option(
+                names = "--private",
+                description =
+                        "Only you get its keys: no password of its own, and no administrator can read it. Needs your login, and asks for your password.")
+        boolean isPrivate;
+
+        @Option(
+                names = "--password-file",
+                paramLabel = "FILE",
+                description =
+                        "Holds the password; default: the file that KEELFS_PASSWORD_FILE names,"
+                                + " else secret/volume.pass in DIR. With --private: your own password; default: the terminal.")
+        @Nullable Path passwordFile;
+
+        @Override
+        public Integer call() throws Exception {
+            if (replicas < 1 || replicas > 7 || chunkMib < 1 || chunkMib > 64) {
+                throw new CliException(
+                        ExitCode.USAGE, "replicas are 1 to 7, and a chunk has 1 to 64 MiB");
+            }
+            if (isPrivate) {
+                if (owner != null || admin.isGiven()) {
+                    throw new CliException(
+                            ExitCode.USAGE,
+                            "--private uses your login: it takes no --owner, --dir or --config");
+                }
+                try (var volume = PrivateVolume.of(name)) {
+                    volume.create(replicas, chunkMib * MIB, passwordFile);
+                }
+                System.err.printf(
+                        "%s is private. Without your password or your recovery code, nobody can get its files back.%n",
+                        name);
+                return ExitCode.OK;
+            }
+            if (admin.isPerson()) {
+                throw new CliException(
+                        ExitCode.REFUSED,
+                        "only an administrator makes an ordinary volume: add --private for one of your own");
+            }
+            Owner root = owner == null ? Owner.ofThisProcess() : Owner.parse(owner);
+            byte[] password = PasswordFile.read(passwordFile, admin.paths());
+            try (var server = admin.connect()) {
+                make(server, volume(name, replicas, chunkMib, root), password);
+            }
+            return ExitCode.OK;
+        }
+    }
+
+    /**
+     * Makes the volume {@link #ClientSettings.MAIN_VOLUME}, unless it exists. The volume belongs to
+     * the user of this process.
+     *
+     * @param password made if it is missing, but only for a new volume: it would open no other
+     */
+    public static void makeMain(AdminConnection server, int replicas, Path password)
+            throws IOException, InterruptedException {
+        var all = server.volume(VolumeRequest.newBuilder().setList(true).build());
+        if (all.getVolumesList().stream()
+                .noneMatch(volume -> volume.getName().equals(ClientSettings.MAIN_VOLUME))) {
+            var volume =
+                    volume(ClientSettings.MAIN_VOLUME, replicas, CHUNK_MIB, Owner.ofThisProcess());
+            PasswordFile.generateIfMissing(password);
+            make(server, volume, PasswordFile.read(password));
+        }
+    }
+
+    /** Reads the password of a volume. Throws unless the password opens the volume. */
+    public static byte[] password(AdminConnection server, String volume, Path file)
+            throws IOException, InterruptedException {
+        if (!find(server, volume).getOwner().isEmpty()) {
+            throw new CliException(
+                    ExitCode.REFUSED,
+                    "'%s' is private: it has no password, and only its owner shares it"
+                            .formatted(volume));
+        }
+        if (!Files.exists(file)) {
+            throw new CliException(
+                    ExitCode.NOT_FOUND,
+                    "the password of the volume %s is not in %s: put it back, or name its file in KEELFS_PASSWORD_FILE"
+                            .formatted(volume, file));
+        }
+        byte[] password = PasswordFile.read(file);
+        try {
+            var _ = Keyring.open(find(server, volume).getKeyring().toByteArray(), password);
+        } catch (FsException e) {
+            if (e.errno() != Errno.EKEYREJECTED) {
+                throw e;
+            }
+            throw new CliException(
+                    ExitCode.REFUSED,
+                    "the password in %s does not open the volume %s".formatted(file, volume));
+        }
+        return password;
+    }
+
+    public static VolumeInfo find(AdminConnection server, String name) throws InterruptedException {
+        var found = server.volume(VolumeRequest.newBuilder().setInfo(name).build());
+        if (found.getVolumesCount() == 0) {
+            throw new CliException(ExitCode.NOT_FOUND, "no volume '" + name + "'");
+        }
+        return found.getVolumes(0);
+    }
+
+    private static VolumeInfo.Builder volume(String name, int replicas, int chunkMib, Owner root) {
+        return VolumeInfo.newBuilder()
+                .setName(name)
+                .setReplicas(replicas)
+                .setChunkBytes(chunkMib * MIB)
+                .setRootUid(root.uid())
+                .setRootGid(root.gid());
+    }
+
+    /**
+     * Makes a volume with a random master key.
+     *
+     * @param password encrypts the key; overwritten with zeros
+     */
+    private static void make(AdminConnection server, VolumeInfo.Builder volume, byte[] password)
+            throws InterruptedException {
+        try {
+            byte[] keyring = Keyring.encrypt(MasterKey.random(), password);
+            volume.setKeyring(ByteString.copyFrom(keyring));
+            server.volume(VolumeRequest.newBuilder().setCreate(volume).build());
+        } finally {
+            Arrays.fill(password, (byte) 0);
+        }
+    }
+}

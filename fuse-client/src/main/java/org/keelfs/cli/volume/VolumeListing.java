@@ -1,0 +1,141 @@
+package org.keelfs.cli.volume;
+
+import java.util.concurrent.Callable;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Plural;
+import org.keelfs.base.Printable;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOutput;
+import org.keelfs.cli.session.AdminConnection;
+import org.keelfs.cli.session.AdminOptions;
+import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
+import org.keelfs.wire.proto.MetadataProto.VolumeRemoval;
+import org.keelfs.wire.proto.MetadataProto.VolumeReply;
+import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/**
+ * The commands {@code keelfs volume list} and {@code info}. A person sees the volumes in which she
+ * has a role.
+ */
+public final class VolumeListing {
+    private VolumeListing() {}
+
+    /**
+     * @param owner of a private volume; else null
+     * @param state "active" or "removing"
+     */
+    private record ListedVolume(
+            String name,
+            int id,
+            int replicas,
+            int chunkBytes,
+            long root,
+            boolean isPrivate,
+            @Nullable String owner,
+            String state) {
+        static ListedVolume of(VolumeInfo volume, String state) {
+            boolean isPrivate = !volume.getOwner().isEmpty();
+            return new ListedVolume(
+                    volume.getName(),
+                    volume.getId(),
+                    volume.getReplicas(),
+                    volume.getChunkBytes(),
+                    volume.getRoot(),
+                    isPrivate,
+                    isPrivate ? volume.getOwner() : null,
+                    state);
+        }
+    }
+
+    static VolumeReply all(AdminConnection server) throws InterruptedException {
+        return server.volume(VolumeRequest.newBuilder().setList(true).build());
+    }
+
+    /** One line about a removal. */
+    public static String describe(VolumeRemoval removal) {
+        return Printable.of(
+                "%s (being removed, %s deleted)"
+                        .formatted(
+                                removal.getVolume().getName(),
+                                Plural.of(removal.getRemovedFiles(), "file")));
+    }
+
+    @Command(name = "list", description = "Lists the volumes, also those that are being removed.")
+    static final class ListVolumes implements Callable<Integer> {
+        @Mixin AdminOptions admin = new AdminOptions();
+
+        @Option(names = "--json", description = "Print a JSON array.")
+        boolean json;
+
+        @Override
+        public Integer call() throws Exception {
+            VolumeReply all;
+            try (var server = admin.connectAsAdminOrPerson()) {
+                all = all(server);
+            }
+            if (json) {
+                JsonOutput.print(
+                        Stream.concat(
+                                        all.getVolumesList().stream()
+                                                .map(each -> ListedVolume.of(each, "active")),
+                                        all.getRemovalsList().stream()
+                                                .map(
+                                                        each ->
+                                                                ListedVolume.of(
+                                                                        each.getVolume(),
+                                                                        "removing")))
+                                .toList());
+                return ExitCode.OK;
+            }
+            for (VolumeInfo volume : all.getVolumesList()) {
+                String owner =
+                        volume.getOwner().isEmpty()
+                                ? ""
+                                : " (private, owner " + volume.getOwner() + ")";
+                System.out.println(Printable.of(volume.getName() + owner));
+            }
+            all.getRemovalsList().forEach(removal -> System.out.println(describe(removal)));
+            return ExitCode.OK;
+        }
+    }
+
+    @Command(name = "info", description = "Shows one volume.")
+    static final class ShowVolume implements Callable<Integer> {
+        @Mixin AdminOptions admin = new AdminOptions();
+
+        @Parameters(paramLabel = "VOLUME", description = "Name of the volume.")
+        String name = "";
+
+        @Option(names = "--json", description = "Print one JSON object.")
+        boolean json;
+
+        @Override
+        public Integer call() throws Exception {
+            ListedVolume volume;
+            try (var server = admin.connectAsAdminOrPerson()) {
+                volume = ListedVolume.of(VolumeCommand.find(server, name), "active");
+            }
+            if (json) {
+                JsonOutput.print(volume);
+                return ExitCode.OK;
+            }
+            System.out.printf(
+                    "name: %s%nid: %d%nreplicas: %d%nchunk-bytes: %d%nroot: %d%nprivate: %s%n",
+                    Printable.of(volume.name()),
+                    volume.id(),
+                    volume.replicas(),
+                    volume.chunkBytes(),
+                    volume.root(),
+                    volume.isPrivate() ? "yes" : "no");
+            if (volume.owner() != null) {
+                System.out.println("owner: " + Printable.of(volume.owner()));
+            }
+            return ExitCode.OK;
+        }
+    }
+}

@@ -1,0 +1,152 @@
+package org.keelfs.client.transfer;
+
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.client.api.AttributeChange;
+import org.keelfs.client.volume.VolumeTree;
+import org.keelfs.model.Attributes;
+import org.keelfs.model.FileType;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
+import org.keelfs.namespace.Xattrs;
+
+/** Gives an inode the owner, the mode, the times and the xattrs of an entry. Thread-safe. */
+final class AttributeWriter {
+    private static final int SETUID = 04000;
+    private static final int SETGID = 02000;
+
+    private final VolumeTree tree;
+    private final TransferReport report;
+    private final Set<Integer> refusedGroups = ConcurrentHashMap.newKeySet();
+    private final AtomicBoolean hasWarned = new AtomicBoolean();
+
+    AttributeWriter(VolumeTree tree, TransferReport report) {
+        this.tree = tree;
+        this.report = report;
+    }
+
+    /**
+     * @param keepsOtherXattrs false removes the xattrs that the entry lacks, such as an inherited
+     *     ACL
+     */
+    void apply(TreeEntry entry, InodeId inode, boolean keepsOtherXattrs) {
+        TreeEntry.Stat wanted = entry.stat();
+        Attributes now = tree.attributes(inode);
+        // A new owner removes security.capability, so it comes before the xattrs. Without xattrs
+        // one command does all.
+        boolean chownsLast = tree.isPrivileged() && entry.xattrs().isEmpty();
+        if (!chownsLast) {
+            now = chown(now, wanted);
+        }
+        if (writeXattrs(entry, now, keepsOtherXattrs)) {
+            now = tree.attributes(inode);
+        }
+        boolean chowns = chownsLast && (now.uid() != wanted.uid() || now.gid() != wanted.gid());
+        int mode = wanted.mode();
+        if (!chowns && !now.isDirectory()) {
+            // A program must not run with the rights of the user who has imported it.
+            mode &=
+                    ~((now.uid() == wanted.uid() ? 0 : SETUID)
+                            | (now.gid() == wanted.gid() ? 0 : SETGID));
+        }
+        boolean hasMode = now.type() != FileType.SYMLINK;
+        if (chowns || (hasMode && now.mode() != mode) || now.mtimeNs() != wanted.mtimeNs()) {
+            var change =
+                    new AttributeChange(
+                            hasMode ? mode : null,
+                            null,
+                            null,
+                            null,
+                            wanted.atimeNs(),
+                            wanted.mtimeNs(),
+                            null,
+                            0,
+                            false);
+            var _ =
+                    tree.files()
+                            .setAttributes(
+                                    tree.call(),
+                                    inode,
+                                    chowns ? change.withOwner(wanted.uid(), wanted.gid()) : change);
+        }
+    }
+
+    /**
+     * A caller without privileges keeps the file, as with cp(1), and sets only a group of its own.
+     */
+    private Attributes chown(Attributes now, TreeEntry.Stat wanted) {
+        Integer uid = tree.isPrivileged() && now.uid() != wanted.uid() ? wanted.uid() : null;
+        Integer gid =
+                now.gid() != wanted.gid() && !refusedGroups.contains(wanted.gid())
+                        ? wanted.gid()
+                        : null;
+        Attributes after = now;
+        try {
+            if (uid != null || gid != null) {
+                after =
+                        tree.files()
+                                .setAttributes(
+                                        tree.call(),
+                                        now.inode(),
+                                        new AttributeChange(
+                                                null, uid, gid, null, null, null, null, 0, false))
+                                .attributes();
+            }
+        } catch (FsException e) {
+            if (tree.isPrivileged() || e.errno() != Errno.EPERM) {
+                throw e;
+            }
+            if (!now.isDirectory()) {
+                // A directory may belong to another user, which says nothing about the group.
+                refusedGroups.add(wanted.gid());
+            }
+        }
+        if ((after.uid() != wanted.uid() || after.gid() != wanted.gid())
+                && !hasWarned.getAndSet(true)) {
+            report.warn(
+                    "files of other users and groups become yours: only root can keep their owners");
+        }
+        return after;
+    }
+
+    /** Returns whether anything may have changed. */
+    private boolean writeXattrs(TreeEntry entry, Attributes now, boolean keepsOthers) {
+        InodeId inode = now.inode();
+        List<Name> present = tree.files().listXattrs(tree.call(), inode);
+        if (entry.xattrs().isEmpty() && (keepsOthers || present.isEmpty())) {
+            return false;
+        }
+        boolean _ = now.type() != FileType.SYMLINK && tree.openUp(now);
+        var names =
+                new TreeSet<Name>(
+                        Comparator.comparing(Xattrs::isAcl)
+                                .thenComparing(Comparator.naturalOrder()));
+        // The ACLs come last: they may take the right to write away.
+        names.addAll(entry.xattrs().keySet());
+        names.addAll(keepsOthers ? List.of() : present);
+        names.remove(Xattrs.IMPORT_STATE);
+        // The rules are a setting of the volume, like its quotas.
+        names.remove(Xattrs.PACK_RULES);
+        for (Name name : names) {
+            byte[] value = entry.xattrs().get(name);
+            try {
+                if (value == null) {
+                    tree.files().removeXattr(tree.call(), inode, name);
+                } else if (!present.contains(name)
+                        || !Arrays.equals(value, tree.files().getXattr(tree.call(), inode, name))) {
+                    tree.files().setXattr(tree.call(), inode, name, value, 0, false);
+                }
+            } catch (FsException e) {
+                report.onFailure(entry.path() + ": " + name, e);
+            }
+        }
+        return true;
+    }
+}

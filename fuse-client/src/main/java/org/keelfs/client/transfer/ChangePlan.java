@@ -1,0 +1,165 @@
+package org.keelfs.client.transfer;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.client.changes.InodeChange;
+import org.keelfs.client.transfer.ExportHeader.OldName;
+import org.keelfs.client.volume.EntryPath;
+import org.keelfs.model.FileType;
+
+/**
+ * Turns the changes between two snapshots into the old names and the entries of a stream. Used by
+ * one thread.
+ */
+final class ChangePlan {
+    /** An inode that differs. The contents of a renamed directory are no changes of their own. */
+    record ChangedPaths(
+            FileType type,
+            List<EntryPath> before,
+            List<EntryPath> after,
+            boolean hasNewAttributes,
+            boolean hasNewContents) {
+        static ChangedPaths of(InodeChange change) {
+            return new ChangedPaths(
+                    change.type(),
+                    change.before().stream().map(EntryPath::of).toList(),
+                    change.after().stream().map(EntryPath::of).toList(),
+                    change.attributes(),
+                    change.contents());
+        }
+    }
+
+    /** The new path of each changed directory by its old path; null if it is removed. */
+    private final Map<EntryPath, @Nullable EntryPath> directories = new HashMap<>();
+
+    private final SortedMap<EntryPath, @Nullable EntryPath> entries = new TreeMap<>();
+    private final List<OldName> oldNames = new ArrayList<>();
+
+    ChangePlan(List<ChangedPaths> changes) {
+        for (ChangedPaths change : changes) {
+            if (change.type() == FileType.DIRECTORY && !change.before().isEmpty()) {
+                directories.put(
+                        change.before().getFirst(),
+                        change.after().isEmpty() ? null : change.after().getFirst());
+            }
+        }
+        var filesThatGo = new ArrayList<EntryPath>();
+        var sockets = new ArrayList<EntryPath>();
+        for (ChangedPaths change : changes) {
+            switch (change.type()) {
+                case DIRECTORY -> planDirectory(change);
+                case SOCKET -> sockets.addAll(change.after());
+                default -> filesThatGo.addAll(planFile(change));
+            }
+        }
+        // A name that an entry replaces stays until then.
+        Set<EntryPath> newDirectories =
+                changes.stream()
+                        .filter(change -> change.type() == FileType.DIRECTORY)
+                        .flatMap(change -> change.after().stream())
+                        .collect(Collectors.toSet());
+        for (EntryPath old : filesThatGo) {
+            EntryPath place = placeOf(old);
+            if (place == null || !entries.containsKey(place) || newDirectories.contains(place)) {
+                oldNames.add(new OldName(old, false, null));
+            }
+        }
+        sockets.forEach(path -> entries.put(path, null));
+        // The import changes the mtimes of the directories in which it works. Their entries set the
+        // mtimes back.
+        addDirectory(EntryPath.TOP);
+        changes.forEach(change -> change.after().forEach(path -> addDirectory(path.parent())));
+        oldNames.forEach(old -> addDirectory(newPathOf(old.from().parent())));
+    }
+
+    List<OldName> oldNames() {
+        return oldNames;
+    }
+
+    /** The paths to write, each with its {@link TreeEntry#linkTo}. */
+    SortedMap<EntryPath, @Nullable EntryPath> entries() {
+        return entries;
+    }
+
+    private void addDirectory(@Nullable EntryPath directory) {
+        if (directory != null) {
+            entries.put(directory, null);
+            directory.steps().forEach(step -> entries.put(step, null));
+        }
+    }
+
+    private void planDirectory(ChangedPaths change) {
+        EntryPath after = change.after().isEmpty() ? null : change.after().getFirst();
+        for (EntryPath before : change.before()) {
+            if (!before.isTop() && (after == null || !after.equals(placeOf(before)))) {
+                oldNames.add(new OldName(before, true, after));
+            }
+        }
+        if (after != null) {
+            entries.put(after, null);
+        }
+    }
+
+    /** Returns the old names that the file does not keep. */
+    private List<EntryPath> planFile(ChangedPaths change) {
+        List<EntryPath> after = change.after().stream().sorted().toList();
+        if (after.isEmpty()) {
+            return change.before();
+        }
+        if (change.before().isEmpty()
+                || change.hasNewContents()
+                || change.type() != FileType.REGULAR) {
+            after.forEach(path -> entries.put(path, after.getFirst()));
+            entries.put(after.getFirst(), null);
+            return change.before();
+        }
+        // The bytes are there already. One name stays or moves, and the others are hard links to
+        // that one.
+        Set<EntryPath> wanted = new HashSet<>(after);
+        EntryPath old =
+                change.before().stream()
+                        .filter(path -> wanted.contains(placeOf(path)))
+                        .findFirst()
+                        .orElse(change.before().getFirst());
+        EntryPath first =
+                wanted.contains(placeOf(old))
+                        ? Objects.requireNonNull(placeOf(old))
+                        : after.getFirst();
+        if (!first.equals(placeOf(old))) {
+            oldNames.add(new OldName(old, false, first));
+        }
+        after.stream()
+                .filter(path -> change.hasNewAttributes() || !path.equals(first))
+                .forEach(path -> entries.put(path, first));
+        return change.before().stream().filter(path -> !path.equals(old)).toList();
+    }
+
+    /**
+     * The new path of an old name that stays in its directory. Null if that directory is removed.
+     */
+    private @Nullable EntryPath placeOf(EntryPath old) {
+        EntryPath parent = newPathOf(old.parent());
+        return parent == null ? null : parent.child(old.name());
+    }
+
+    /** Null if the directory is removed. */
+    private @Nullable EntryPath newPathOf(EntryPath directory) {
+        EntryPath path = EntryPath.TOP;
+        for (EntryPath step : directory.steps()) {
+            path =
+                    directories.containsKey(step)
+                            ? directories.get(step)
+                            : path == null ? null : path.child(step.name());
+        }
+        return path;
+    }
+}

@@ -1,0 +1,127 @@
+package org.keelfs.client.transfer;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.client.volume.EntryPath;
+
+/**
+ * The header of an export: its snapshot, and with {@code --since} the older snapshot and the names
+ * that have moved or gone. The lines travel as comments of global headers, in front of the first
+ * entry. Used by one thread.
+ */
+final class ExportHeader {
+    /** The last comment of an export that has left entries out. */
+    static final String INCOMPLETE = "keelfs incomplete";
+
+    /** An import keeps all lines in memory. This is enough for about 700,000 names. */
+    private static final long BYTES_MAX = 48 << 20;
+
+    private static final String PREFIX = "keelfs ";
+
+    private final List<OldName> oldNames = new ArrayList<>();
+    private @Nullable String snapshot;
+    private @Nullable String since;
+    private boolean isIncomplete;
+    private long bytes;
+
+    /**
+     * A name of the older snapshot that the newer one lacks.
+     *
+     * @param to the path in the newer snapshot; null if the name is removed
+     */
+    record OldName(EntryPath from, boolean isDirectory, @Nullable EntryPath to) {}
+
+    /**
+     * @param snapshot one word, as is {@code since}
+     */
+    static List<String> lines(String snapshot, @Nullable String since, List<OldName> oldNames) {
+        var lines = new ArrayList<>(List.of(PREFIX + "snapshot " + snapshot));
+        if (since != null) {
+            lines.add(PREFIX + "since " + since);
+        }
+        for (OldName old : oldNames) {
+            String what =
+                    (old.isDirectory() ? "directory " : "file ")
+                            + EntryPath.escape(old.from().raw());
+            lines.add(
+                    old.to() instanceof EntryPath to
+                            ? PREFIX + "move " + what + " " + EntryPath.escape(to.raw())
+                            : PREFIX + "remove " + what);
+        }
+        requireRoom(lines.stream().mapToLong(String::length).sum());
+        return lines;
+    }
+
+    private static void requireRoom(long bytes) {
+        if (bytes > BYTES_MAX) {
+            throw new TransferException(
+                    Errno.EIO,
+                    "too many names have moved or gone for one stream; export a snapshot in between, or the whole snapshot");
+        }
+    }
+
+    /**
+     * Takes a comment of any tar stream. Throws an IllegalArgumentException at a bad line of an
+     * export.
+     */
+    void onComment(String comment) {
+        if (comment.startsWith(PREFIX + "snapshot ")
+                || (snapshot != null && comment.startsWith(PREFIX))) {
+            comment.lines().forEach(this::onLine);
+        }
+    }
+
+    private void onLine(String line) {
+        if (line.equals(INCOMPLETE)) {
+            isIncomplete = true;
+            return;
+        }
+        bytes += line.length();
+        requireRoom(bytes);
+        String[] words = line.split(" ", -1);
+        switch (words.length < 2 ? "" : words[1] + words.length) {
+            case "snapshot3" -> snapshot = words[2];
+            case "since3" -> since = words[2];
+            case "remove4" ->
+                    oldNames.add(new OldName(path(words[3]), words[2].equals("directory"), null));
+            case "move5" ->
+                    oldNames.add(
+                            new OldName(
+                                    path(words[3]), words[2].equals("directory"), path(words[4])));
+            default ->
+                    throw new IllegalArgumentException(
+                            "an unknown line; a newer Keelfs may have written it");
+        }
+    }
+
+    private static EntryPath path(String word) {
+        try {
+            EntryPath path = EntryPath.parse(EntryPath.unescape(word));
+            FsException.require(
+                    !path.isTop(), Errno.EINVAL, "the top of the tree cannot move or go");
+            return path;
+        } catch (FsException e) {
+            throw TransferReport.at(word, e);
+        }
+    }
+
+    /** Null: the stream is no export. */
+    @Nullable String snapshot() {
+        return snapshot;
+    }
+
+    @Nullable String since() {
+        return since;
+    }
+
+    List<OldName> oldNames() {
+        return List.copyOf(oldNames);
+    }
+
+    boolean isIncomplete() {
+        return isIncomplete;
+    }
+}

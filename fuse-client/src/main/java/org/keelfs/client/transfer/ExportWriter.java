@@ -1,0 +1,206 @@
+package org.keelfs.client.transfer;
+
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutorService;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.client.api.FileSystem;
+import org.keelfs.client.api.OpenFlags;
+import org.keelfs.client.transfer.TreeSource.DataRange;
+import org.keelfs.client.volume.EntryPath;
+import org.keelfs.client.volume.VolumeTree;
+import org.keelfs.model.Attributes;
+import org.keelfs.model.FileType;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.SectorRun;
+
+/**
+ * Writes files of a snapshot into a tar stream, in the order of the calls. Workers read the next
+ * files meanwhile. Used by one thread.
+ */
+final class ExportWriter implements AutoCloseable {
+    /** Files that are read at a time. */
+    private static final int AHEAD_MAX = 64;
+
+    /** A worker reads a file up to this size into memory. */
+    private static final int SMALL_BYTES = 256 << 10;
+
+    private static final int SECTOR_BYTES = SectorRun.SECTOR_BYTES;
+
+    private final VolumeTree tree;
+    private final FileSystem files;
+    private final TarWriter tar;
+    private final TransferReport report;
+    private final ExecutorService workers;
+    private final Deque<CompletableFuture<@Nullable Prepared>> ahead = new ArrayDeque<>();
+
+    private record Prepared(TreeEntry entry, List<DataRange> ranges, TarWriter.Body body) {}
+
+    ExportWriter(VolumeTree tree, TarWriter tar, TransferReport report, ExecutorService workers) {
+        this.workers = workers;
+        this.tree = tree;
+        this.files = tree.files();
+        this.tar = tar;
+        this.report = report;
+    }
+
+    /**
+     * @param linkTo see {@link TreeEntry}
+     */
+    void add(EntryPath path, Attributes file, @Nullable EntryPath linkTo) throws IOException {
+        if (file.type() == FileType.SOCKET) {
+            report.onSocket(path);
+            return;
+        }
+        if (ahead.size() == AHEAD_MAX) {
+            writeNext();
+        }
+        ahead.add(CompletableFuture.supplyAsync(() -> prepareOrNull(path, file, linkTo), workers));
+    }
+
+    /** Writes all files that were added. */
+    void drain() throws IOException {
+        while (!ahead.isEmpty()) {
+            writeNext();
+        }
+    }
+
+    private void writeNext() throws IOException {
+        Prepared next;
+        try {
+            next = ahead.remove().join();
+        } catch (CompletionException e) {
+            throw e.getCause() instanceof RuntimeException cause ? cause : e;
+        }
+        if (next != null) {
+            try {
+                tar.write(next.entry(), next.ranges(), next.body());
+            } catch (FsException e) {
+                throw TransferReport.at(next.entry().path(), e);
+            }
+            report.onCopied(1, 0);
+        }
+    }
+
+    private @Nullable Prepared prepareOrNull(
+            EntryPath path, Attributes file, @Nullable EntryPath linkTo) {
+        try {
+            return prepare(path, file, linkTo);
+        } catch (FsException e) {
+            report.onFailure(path, e);
+            return null;
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private Prepared prepare(EntryPath path, Attributes file, @Nullable EntryPath linkTo)
+            throws IOException {
+        InodeId inode = file.inode();
+        String target =
+                file.type() == FileType.SYMLINK
+                        ? EntryPath.raw(files.readLink(tree.call(), inode))
+                        : "";
+        var stat =
+                new TreeEntry.Stat(
+                        file.mode(), file.uid(), file.gid(), file.mtimeNs(), file.atimeNs());
+        var entry =
+                new TreeEntry(
+                        path,
+                        file.type(),
+                        stat,
+                        file.rdev(),
+                        file.size(),
+                        target,
+                        linkTo,
+                        tree.xattrs(inode));
+        if (!file.isRegular() || linkTo != null || file.size() == 0) {
+            return new Prepared(entry, List.of(), _ -> {});
+        }
+        List<DataRange> ranges = rangesOf(file);
+        if (file.size() > SMALL_BYTES) {
+            return new Prepared(entry, ranges, out -> copy(file, ranges, out));
+        }
+        var bytes = new ByteArrayOutputStream((int) file.size());
+        copy(file, ranges, bytes);
+        return new Prepared(entry, ranges, bytes::writeTo);
+    }
+
+    /** Also checks the right to read the file, before its header is written. */
+    private List<DataRange> rangesOf(Attributes file) {
+        long handle = files.open(tree.call(), file.inode(), OpenFlags.READ_ONLY).handle();
+        try {
+            if (file.allocatedSectors() * SECTOR_BYTES >= file.size()) {
+                return List.of(new DataRange(0, file.size()));
+            }
+            var ranges = new ArrayList<DataRange>();
+            long at = seek(file, handle, 0, OpenFlags.SEEK_DATA);
+            while (at < file.size()) {
+                // The map of the stream has one more range, at the end.
+                long end =
+                        ranges.size() + 2 < PaxRecords.RANGES_MAX
+                                ? seek(file, handle, at, OpenFlags.SEEK_HOLE)
+                                : file.size();
+                ranges.add(new DataRange(at, end - at));
+                at = seek(file, handle, end, OpenFlags.SEEK_DATA);
+            }
+            return ranges;
+        } finally {
+            files.release(tree.call(), file.inode(), handle, 0, false);
+        }
+    }
+
+    private long seek(Attributes file, long handle, long from, int whence) {
+        try {
+            return files.seek(tree.call(), file.inode(), handle, from, whence);
+        } catch (FsException e) {
+            if (e.errno() == Errno.ENXIO) {
+                return file.size();
+            }
+            throw e;
+        }
+    }
+
+    private void copy(Attributes file, List<DataRange> ranges, OutputStream out)
+            throws IOException {
+        var block = new byte[(int) Math.min(file.size(), DataRange.BLOCK_BYTES)];
+        long handle = files.open(tree.call(), file.inode(), OpenFlags.READ_ONLY).handle();
+        try {
+            for (DataRange range : ranges) {
+                for (long at = range.offset(); at < range.end(); at += block.length) {
+                    int count = (int) Math.min(block.length, range.end() - at);
+                    int got =
+                            files.read(
+                                    tree.call(),
+                                    file.inode(),
+                                    handle,
+                                    at,
+                                    ByteBuffer.wrap(block, 0, count),
+                                    false);
+                    FsException.require(
+                            got == count, Errno.EIO, "the file is shorter than its size");
+                    out.write(block, 0, count);
+                    report.onCopied(0, count);
+                }
+            }
+        } finally {
+            files.release(tree.call(), file.inode(), handle, 0, false);
+        }
+    }
+
+    @Override
+    public void close() {
+        workers.close();
+    }
+}

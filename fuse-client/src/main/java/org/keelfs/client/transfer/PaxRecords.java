@@ -1,0 +1,92 @@
+package org.keelfs.client.transfer;
+
+import java.math.BigDecimal;
+import java.util.function.BiConsumer;
+import java.util.regex.Pattern;
+import org.keelfs.client.api.AttributeChange;
+import org.keelfs.client.volume.EntryPath;
+import org.keelfs.model.Name;
+
+/**
+ * The records of an extended header of pax(1), with one char for each byte. Stateless.
+ *
+ * <p>Commons Compress reads and writes the header blocks, but not these records. Its code takes
+ * them as UTF-8, which damages binary xattrs and other names. It also cuts times to 100 ns, and
+ * refuses sparse files from 2 GiB on.
+ */
+final class PaxRecords {
+    /** The xattrs of an inode have at most 256 KiB. */
+    static final int HEADER_BYTES_MAX = 4 << 20;
+
+    /** Other programs ignore the records with this key without a warning. */
+    static final String COMMENT = "comment";
+
+    static final String XATTR = "SCHILY.xattr.";
+    static final String ACCESS_ACL = "SCHILY.acl.access";
+    static final String DEFAULT_ACL = "SCHILY.acl.default";
+    static final String SPARSE_MAJOR = "GNU.sparse.major";
+    static final String SPARSE_NAME = "GNU.sparse.name";
+    static final String SPARSE_SIZE = "GNU.sparse.realsize";
+
+    /** Data ranges of one sparse file: 24 MiB of heap. */
+    static final int RANGES_MAX = 1_000_000;
+
+    private static final int NS_DIGITS = 9;
+    private static final Pattern TIME = Pattern.compile("-?[0-9]{1,18}(\\.[0-9]{1,18})?");
+
+    private PaxRecords() {}
+
+    /** The length at the beginning of a record counts its own digits. */
+    static void append(StringBuilder header, String key, String value) {
+        int rest = key.length() + value.length() + " =\n".length();
+        int length = rest + Integer.toString(rest + Integer.toString(rest).length()).length();
+        header.append(length).append(' ').append(key).append('=').append(value).append('\n');
+    }
+
+    /** Throws an IllegalArgumentException at a bad record. */
+    static void parse(String header, BiConsumer<String, String> records) {
+        int at = 0;
+        while (at < header.length()) {
+            int space = header.indexOf(' ', at);
+            int equals = header.indexOf('=', at);
+            long end = space < 0 ? 0 : (long) at + Integer.parseInt(header, at, space, 10);
+            if (space < 0
+                    || equals < space
+                    || end <= equals
+                    || end > header.length()
+                    || header.charAt((int) end - 1) != '\n') {
+                throw new IllegalArgumentException("a bad extended header");
+            }
+            records.accept(
+                    header.substring(space + 1, equals),
+                    header.substring(equals + 1, (int) end - 1));
+            at = (int) end;
+        }
+    }
+
+    static String formatTime(long timeNs) {
+        return BigDecimal.valueOf(timeNs, NS_DIGITS).toPlainString();
+    }
+
+    static long parseTime(String seconds) {
+        if (!TIME.matcher(seconds).matches()) {
+            throw new IllegalArgumentException("a bad time");
+        }
+        var time = new BigDecimal(seconds);
+        long whole = time.longValue();
+        return AttributeChange.timeNs(
+                whole,
+                time.subtract(BigDecimal.valueOf(whole)).movePointRight(NS_DIGITS).longValue());
+    }
+
+    /** A key has no equals sign. These are the escapes of GNU tar. */
+    static String keyOf(Name xattr) {
+        return XATTR + EntryPath.raw(xattr.bytes()).replace("%", "%25").replace("=", "%3D");
+    }
+
+    static Name xattrOf(String key) {
+        return Name.of(
+                EntryPath.bytes(
+                        key.substring(XATTR.length()).replace("%3D", "=").replace("%25", "%")));
+    }
+}

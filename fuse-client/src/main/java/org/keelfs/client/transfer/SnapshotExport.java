@@ -1,0 +1,202 @@
+package org.keelfs.client.transfer;
+
+import java.io.IOException;
+import java.io.OutputStream;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ExecutorService;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.client.api.Call;
+import org.keelfs.client.api.FileSystem;
+import org.keelfs.client.mount.VolumeSnapshots;
+import org.keelfs.client.volume.EntryPath;
+import org.keelfs.client.volume.VolumeTree;
+import org.keelfs.client.volume.VolumeTree.PageName;
+import org.keelfs.model.Attributes;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
+
+/**
+ * One export of a snapshot as a tar stream. A failure leaves the stream without its end mark. Used
+ * by one thread.
+ */
+public final class SnapshotExport {
+
+    private final VolumeTree volume;
+    private final String name;
+    private final VolumeTree tree;
+    private final TransferReport report;
+    private final Supplier<ExecutorService> workers;
+
+    /** A directory that is being listed. */
+    private static final class Level {
+        final EntryPath path;
+        final InodeId inode;
+        final Deque<PageName> page = new ArrayDeque<>();
+        long position;
+
+        Level(EntryPath path, InodeId inode) {
+            this.path = path;
+            this.inode = inode;
+        }
+    }
+
+    private interface Entries {
+        void addTo(ExportWriter writer) throws IOException;
+    }
+
+    /**
+     * @param workers makes the threads of one run, which closes them
+     */
+    public SnapshotExport(
+            FileSystem files,
+            Call call,
+            String name,
+            TransferReport report,
+            Supplier<ExecutorService> workers) {
+        this.volume = new VolumeTree(files, call, InodeId.ROOT);
+        this.name = name;
+        this.tree = volume.below(rootOf(name).inode());
+        this.report = report;
+        this.workers = workers;
+    }
+
+    private Attributes rootOf(String snapshot) {
+        Attributes root =
+                snapshot.isEmpty() || snapshot.contains("/") || snapshot.matches("[.]{1,2}")
+                        ? null
+                        : volume.find(EntryPath.TOP.child(Name.SNAPSHOTS).child(Name.of(snapshot)));
+        if (root == null) {
+            throw new TransferException(Errno.ENOENT, "there is no snapshot '" + snapshot + "'");
+        }
+        return root;
+    }
+
+    /**
+     * A name can be used again. The birth time of the root tells volumes apart, and its number
+     * their snapshots.
+     */
+    private String idOf(String snapshot) {
+        Attributes root = rootOf(snapshot);
+        return "%s/%x-%x"
+                .formatted(
+                        EntryPath.escape(EntryPath.raw(Name.of(snapshot).bytes())),
+                        root.btimeNs(),
+                        root.inode().value());
+    }
+
+    /** Writes the whole snapshot. */
+    public void writeTo(OutputStream out) throws IOException {
+        write(out, ExportHeader.lines(idOf(name), null, List.of()), this::walk);
+    }
+
+    /** Writes what has changed since an older snapshot. */
+    public void writeChangesTo(OutputStream out, String since, VolumeSnapshots snapshots)
+            throws IOException {
+        String older = idOf(since);
+        int from = rootOf(since).inode().snapshot();
+        if (from >= tree.top().snapshot()) {
+            throw new TransferException(
+                    Errno.EINVAL,
+                    "the snapshot '%s' is not older than '%s'".formatted(since, name));
+        }
+        var changes = new ArrayList<ChangePlan.ChangedPaths>();
+        snapshots.diff(
+                from,
+                tree.top().snapshot(),
+                change -> changes.add(ChangePlan.ChangedPaths.of(change)));
+        var plan = new ChangePlan(changes);
+        write(
+                out,
+                ExportHeader.lines(idOf(name), older, plan.oldNames()),
+                writer -> {
+                    for (var entry : plan.entries().entrySet()) {
+                        if (findOrReport(entry.getKey()) instanceof Attributes file) {
+                            writer.add(entry.getKey(), file, entry.getValue());
+                        }
+                    }
+                });
+    }
+
+    private @Nullable Attributes findOrReport(EntryPath path) {
+        try {
+            return tree.get(path);
+        } catch (FsException e) {
+            report.onFailure(path, e);
+            return null;
+        }
+    }
+
+    private void write(OutputStream out, List<String> header, Entries entries) throws IOException {
+        var tar = new TarWriter(out);
+        try (var writer = new ExportWriter(tree, tar, report, workers.get())) {
+            tar.writeComments(header);
+            entries.addTo(writer);
+            writer.drain();
+            // The directories of a deleted snapshot must not pass as empty ones.
+            FsException.require(
+                    rootOf(name).inode().equals(tree.top()),
+                    Errno.ESTALE,
+                    "the snapshot was deleted meanwhile");
+            tar.writeComments(report.isComplete() ? List.of() : List.of(ExportHeader.INCOMPLETE));
+            tar.finish();
+        } finally {
+            report.end();
+        }
+        report.requireComplete();
+    }
+
+    private void walk(ExportWriter writer) throws IOException {
+        var firstPaths = new HashMap<InodeId, EntryPath>();
+        var levels = new ArrayDeque<>(List.of(new Level(EntryPath.TOP, tree.top())));
+        writer.add(EntryPath.TOP, tree.attributes(tree.top()), null);
+        while (!levels.isEmpty()) {
+            Level level = levels.getFirst();
+            Map.Entry<EntryPath, Attributes> next = next(level);
+            if (next == null) {
+                levels.pop();
+                continue;
+            }
+            EntryPath path = next.getKey();
+            Attributes file = next.getValue();
+            if (file.isDirectory()) {
+                levels.push(new Level(path, file.inode()));
+            }
+            writer.add(
+                    path,
+                    file,
+                    file.isDirectory() || file.linkCount() < 2
+                            ? null
+                            : firstPaths.putIfAbsent(file.inode(), path));
+        }
+    }
+
+    /** Null at the end of the directory, and if the caller may not read it. */
+    private Map.@Nullable Entry<EntryPath, Attributes> next(Level level) {
+        try {
+            if (level.page.isEmpty()) {
+                level.page.addAll(tree.page(level.inode, level.position));
+            }
+            PageName listed = level.page.poll();
+            if (listed == null) {
+                return null;
+            }
+            level.position = listed.position();
+            Attributes file = tree.find(level.inode, listed.name());
+            if (file == null) {
+                throw new FsException(Errno.ESTALE, "the snapshot was deleted meanwhile");
+            }
+            return Map.entry(level.path.child(listed.name()), file);
+        } catch (FsException e) {
+            report.onFailure(level.path, e);
+            return null;
+        }
+    }
+}

@@ -1,0 +1,434 @@
+package org.keelfs.client.transfer;
+
+import java.io.BufferedInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
+import org.apache.commons.compress.archivers.tar.TarArchiveSparseEntry;
+import org.apache.commons.compress.archivers.tar.TarArchiveStructSparse;
+import org.apache.commons.compress.archivers.tar.TarConstants;
+import org.apache.commons.compress.archivers.tar.TarUtils;
+import org.apache.commons.compress.archivers.zip.ZipEncoding;
+import org.apache.commons.compress.archivers.zip.ZipEncodingHelper;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Plural;
+import org.keelfs.client.api.AttributeChange;
+import org.keelfs.client.transfer.TreeSource.Contents;
+import org.keelfs.client.transfer.TreeSource.DataRange;
+import org.keelfs.client.transfer.TreeSource.Sourced;
+import org.keelfs.client.volume.EntryPath;
+import org.keelfs.model.FileType;
+import org.keelfs.model.Name;
+import org.keelfs.namespace.Acl;
+
+/**
+ * The entries of a tar stream in the formats ustar, pax and GNU. A stream without its end mark is
+ * an error. Used by one thread.
+ */
+final class TarReader implements TreeSource {
+    private static final int BLOCK = TarConstants.DEFAULT_RCDSIZE;
+    private static final int BUFFER_BYTES = 64 << 10;
+
+    /** A file up to this size waits in memory for a worker. */
+    private static final int SMALL_BYTES = 256 << 10;
+
+    /** The place of the real size in the header of a sparse file in the format GNU. */
+    private static final int REAL_SIZE_AT = 483;
+
+    private static final byte VOLUME_LABEL = 'V';
+    private static final ZipEncoding RAW =
+            ZipEncodingHelper.getZipEncoding(StandardCharsets.ISO_8859_1);
+
+    private final InputStream in;
+    private final TransferReport report;
+    private final Consumer<String> comments;
+    private final Map<String, String> global = new HashMap<>();
+
+    /** Bytes read so far. */
+    private long position;
+
+    /** The position of the next header. */
+    private long nextHeader;
+
+    /**
+     * @param comments gets the comments of global headers
+     */
+    TarReader(InputStream in, TransferReport report, Consumer<String> comments) {
+        this.in = new BufferedInputStream(in, BUFFER_BYTES);
+        this.report = report;
+        this.comments = comments;
+    }
+
+    @Override
+    public @Nullable Sourced next() throws IOException {
+        try {
+            var records = new HashMap<String, String>();
+            for (TarArchiveEntry header = nextHeader(records);
+                    header != null;
+                    header = nextHeader(records)) {
+                if (!readExtension(header, records)) {
+                    global.forEach(records::putIfAbsent);
+                    Sourced found = entryOrNull(header, records);
+                    if (found != null) {
+                        return found;
+                    }
+                    records.clear();
+                }
+            }
+            if (!records.isEmpty()) {
+                throw new IllegalArgumentException("a header without its entry");
+            }
+            return null;
+        } catch (IllegalArgumentException e) {
+            throw new IOException(
+                    "the tar stream is damaged near byte %d: %s"
+                            .formatted(position, e.getMessage()),
+                    e);
+        }
+    }
+
+    private @Nullable TarArchiveEntry nextHeader(Map<String, String> records) throws IOException {
+        while (position < nextHeader) {
+            var _ = read(Math.min(nextHeader - position, BUFFER_BYTES));
+        }
+        byte[] block = read(BLOCK);
+        if (isZero(block)) {
+            readEnd();
+            return null;
+        }
+        if (!hasChecksum(block)) {
+            if (position == BLOCK) {
+                throw new IOException(
+                        "the input is no tar stream; decompress it first if it is compressed");
+            }
+            throw new IllegalArgumentException("a bad header");
+        }
+        if (block[TarConstants.LF_OFFSET] == TarConstants.LF_GNUTYPE_SPARSE) {
+            // The library reads only octal numbers here, which end at 8 GiB.
+            records.put(
+                    PaxRecords.SPARSE_SIZE,
+                    Long.toString(
+                            TarUtils.parseOctalOrBinary(
+                                    block, REAL_SIZE_AT, TarConstants.REALSIZELEN_GNU)));
+            block[REAL_SIZE_AT] = 0;
+        }
+        return new TarArchiveEntry(block, RAW);
+    }
+
+    private static boolean hasChecksum(byte[] block) {
+        try {
+            return TarUtils.verifyCheckSum(block);
+        } catch (IllegalArgumentException _) {
+            return false;
+        }
+    }
+
+    private static boolean isZero(byte[] bytes) {
+        return Arrays.equals(bytes, new byte[bytes.length]);
+    }
+
+    /**
+     * The end mark has two blocks of zeros. Only zeros may follow: a second archive must not be
+     * dropped silently.
+     */
+    private void readEnd() throws IOException {
+        for (byte[] rest = read(BLOCK); rest.length > 0; rest = in.readNBytes(BUFFER_BYTES)) {
+            if (!isZero(rest)) {
+                throw new IllegalArgumentException("data follows the end mark");
+            }
+        }
+    }
+
+    private byte[] read(long count) throws IOException {
+        var bytes = new byte[(int) count];
+        readFully(bytes, bytes.length);
+        return bytes;
+    }
+
+    private void readFully(byte[] into, int count) throws IOException {
+        int got = in.readNBytes(into, 0, count);
+        position += got;
+        if (got < count) {
+            throw new IOException(
+                    "the tar stream is truncated after " + Plural.of(position, "byte"));
+        }
+    }
+
+    /** The bytes of an entry begin here. */
+    private void expect(long bytes) {
+        if (bytes < 0 || bytes > Long.MAX_VALUE / 2) {
+            throw new IllegalArgumentException("a bad size");
+        }
+        nextHeader = position + Math.ceilDiv(bytes, BLOCK) * BLOCK;
+    }
+
+    /** Reads a header that only describes later entries. Returns false for all others. */
+    private boolean readExtension(TarArchiveEntry header, Map<String, String> records)
+            throws IOException {
+        switch (header.getLinkFlag()) {
+            case TarConstants.LF_GNUTYPE_LONGNAME ->
+                    records.put("path", text(header).split("\0", -1)[0]);
+            case TarConstants.LF_GNUTYPE_LONGLINK ->
+                    records.put("linkpath", text(header).split("\0", -1)[0]);
+            case TarConstants.LF_PAX_EXTENDED_HEADER_LC -> {
+                // Each header replaces the one before, so the records of one entry are bounded.
+                records.keySet().retainAll(List.of("path", "linkpath"));
+                PaxRecords.parse(text(header), records::put);
+            }
+            case TarConstants.LF_PAX_GLOBAL_EXTENDED_HEADER ->
+                    PaxRecords.parse(text(header), this::onGlobalRecord);
+            case VOLUME_LABEL -> expect(header.getSize());
+            default -> {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    private void onGlobalRecord(String key, String value) {
+        switch (key) {
+            case PaxRecords.COMMENT -> comments.accept(value);
+            case "uid", "gid", "mtime", "atime" -> global.put(key, value);
+            default -> {}
+        }
+    }
+
+    private String text(TarArchiveEntry header) throws IOException {
+        if (header.getSize() > PaxRecords.HEADER_BYTES_MAX) {
+            throw new IllegalArgumentException("an extended header is too long");
+        }
+        expect(header.getSize());
+        return EntryPath.raw(read(header.getSize()));
+    }
+
+    private @Nullable Sourced entryOrNull(TarArchiveEntry header, Map<String, String> records)
+            throws IOException {
+        String path =
+                records.getOrDefault(
+                        PaxRecords.SPARSE_NAME, records.getOrDefault("path", header.getName()));
+        long stored =
+                header.getLinkFlag() == TarConstants.LF_DIR || header.isLink()
+                        ? 0
+                        : number(records, "size", header.getSize());
+        List<DataRange> ranges =
+                header.isOldGNUSparse() ? readGnuMap(header) : List.of(new DataRange(0, stored));
+        expect(stored);
+        long end = position + stored;
+        if ("1".equals(records.get(PaxRecords.SPARSE_MAJOR))) {
+            ranges = readPaxMap();
+        }
+        long size = number(records, PaxRecords.SPARSE_SIZE, stored);
+        requireValid(ranges, size, end - position);
+        try {
+            FsException.require(
+                    !records.containsKey("GNU.sparse.size"),
+                    Errno.EOPNOTSUPP,
+                    "the sparse formats 0.0 and 0.1 cannot be read");
+            FileType type = typeOf(header, path);
+            String target = records.getOrDefault("linkpath", header.getLinkName());
+            FsException.require(target.indexOf(0) < 0, Errno.EINVAL, "the target has a NUL");
+            int rdev = TreeEntry.rdev(header.getDevMajor(), header.getDevMinor());
+            var entry =
+                    new TreeEntry(
+                            EntryPath.parse(path),
+                            type,
+                            statOf(header, records),
+                            rdev,
+                            size,
+                            target,
+                            header.isLink() ? linkTarget(target) : null,
+                            xattrsOf(records));
+            return new Sourced(
+                    entry,
+                    end - position > SMALL_BYTES
+                            ? new StreamContents(ranges)
+                            : inMemory(ranges, read(end - position)));
+        } catch (FsException e) {
+            report.onFailure(EntryPath.shown(path), e);
+            return null;
+        }
+    }
+
+    private static EntryPath linkTarget(String target) {
+        try {
+            return EntryPath.parse(target);
+        } catch (FsException e) {
+            throw TransferReport.at("hard link to " + EntryPath.shown(target), e);
+        }
+    }
+
+    private static long number(Map<String, String> records, String key, long otherwise) {
+        String value = records.get(key);
+        return value == null ? otherwise : Long.parseLong(value);
+    }
+
+    private static FileType typeOf(TarArchiveEntry header, String path) {
+        return switch (header.getLinkFlag()) {
+            case TarConstants.LF_OLDNORM, TarConstants.LF_NORMAL ->
+                    path.endsWith("/") ? FileType.DIRECTORY : FileType.REGULAR;
+            case TarConstants.LF_LINK, TarConstants.LF_CONTIG, TarConstants.LF_GNUTYPE_SPARSE ->
+                    FileType.REGULAR;
+            case TarConstants.LF_SYMLINK -> FileType.SYMLINK;
+            case TarConstants.LF_CHR -> FileType.CHARACTER_DEVICE;
+            case TarConstants.LF_BLK -> FileType.BLOCK_DEVICE;
+            case TarConstants.LF_DIR -> FileType.DIRECTORY;
+            case TarConstants.LF_FIFO -> FileType.FIFO;
+            default ->
+                    throw new FsException(
+                            Errno.EOPNOTSUPP,
+                            "the type '" + (char) header.getLinkFlag() + "' is unknown");
+        };
+    }
+
+    private static TreeEntry.Stat statOf(TarArchiveEntry header, Map<String, String> records) {
+        String mtime = records.get("mtime");
+        String atime = records.get("atime");
+        return new TreeEntry.Stat(
+                header.getMode() & 07777,
+                (int) number(records, "uid", header.getLongUserId()),
+                (int) number(records, "gid", header.getLongGroupId()),
+                mtime == null
+                        ? AttributeChange.timeNs(
+                                header.getLastModifiedTime().to(TimeUnit.SECONDS), 0)
+                        : PaxRecords.parseTime(mtime),
+                atime == null ? null : PaxRecords.parseTime(atime));
+    }
+
+    /** An ACL may come as an xattr and as text. The xattr wins, because it has numbers. */
+    private static SortedMap<Name, byte[]> xattrsOf(Map<String, String> records) {
+        var xattrs = new TreeMap<Name, byte[]>();
+        records.forEach(
+                (key, value) -> {
+                    if (key.startsWith(PaxRecords.XATTR)) {
+                        xattrs.put(PaxRecords.xattrOf(key), EntryPath.bytes(value));
+                    }
+                });
+        Map.of(Acl.ACCESS, PaxRecords.ACCESS_ACL, Acl.DEFAULT, PaxRecords.DEFAULT_ACL)
+                .forEach(
+                        (name, key) -> {
+                            String text = records.getOrDefault(key, "");
+                            if (!text.isEmpty()) {
+                                xattrs.computeIfAbsent(name, _ -> AclText.parse(text));
+                            }
+                        });
+        return xattrs;
+    }
+
+    // ---- contents ----
+
+    /**
+     * The format GNU has the ranges of a sparse file in its header, and in blocks behind the
+     * header.
+     */
+    private List<DataRange> readGnuMap(TarArchiveEntry header) throws IOException {
+        var parts =
+                new ArrayList<TarArchiveStructSparse>(
+                        Objects.requireNonNullElse(header.getSparseHeaders(), List.of()));
+        for (boolean more = header.isExtended(); more; ) {
+            var block = new TarArchiveSparseEntry(read(BLOCK));
+            parts.addAll(block.getSparseHeaders());
+            requireFewRanges(parts.size());
+            more = block.isExtended();
+        }
+        return parts.stream()
+                .filter(part -> part.getNumbytes() > 0)
+                .map(part -> new DataRange(part.getOffset(), part.getNumbytes()))
+                .toList();
+    }
+
+    /**
+     * The sparse format 1.0 has the ranges as lines of numbers, in the first blocks of the entry's
+     * bytes.
+     */
+    private List<DataRange> readPaxMap() throws IOException {
+        long count = readNumber();
+        requireFewRanges(count);
+        var ranges = new ArrayList<DataRange>();
+        while (ranges.size() < count) {
+            ranges.add(new DataRange(readNumber(), readNumber()));
+        }
+        var _ = read(Math.floorMod(-position, BLOCK));
+        return ranges;
+    }
+
+    private long readNumber() throws IOException {
+        var digits = new StringBuilder();
+        for (byte next = read(1)[0]; next != '\n' && digits.length() < BLOCK; next = read(1)[0]) {
+            digits.append((char) next);
+        }
+        return Long.parseLong(digits.toString());
+    }
+
+    private static void requireFewRanges(long count) {
+        if (count > PaxRecords.RANGES_MAX) {
+            throw new IllegalArgumentException(
+                    "a file has more than " + Plural.of(PaxRecords.RANGES_MAX, "hole"));
+        }
+    }
+
+    private static void requireValid(List<DataRange> ranges, long size, long stored) {
+        long end = 0;
+        long sum = 0;
+        boolean isValid = size >= 0;
+        for (DataRange range : ranges) {
+            isValid &=
+                    range.offset() >= end
+                            && range.length() >= 0
+                            && range.length() <= size - range.offset();
+            end = range.end();
+            sum += range.length();
+        }
+        if (!isValid || sum != stored) {
+            throw new IllegalArgumentException("a bad map of holes");
+        }
+    }
+
+    private static Contents inMemory(List<DataRange> ranges, byte[] bytes) {
+        return sink -> {
+            int at = 0;
+            for (DataRange range : ranges) {
+                sink.accept(range.offset(), ByteBuffer.wrap(bytes).slice(at, (int) range.length()));
+                at += (int) range.length();
+            }
+        };
+    }
+
+    private final class StreamContents implements Contents {
+        private final List<DataRange> ranges;
+
+        StreamContents(List<DataRange> ranges) {
+            this.ranges = ranges;
+        }
+
+        @Override
+        public void copyTo(ByteSink sink) throws IOException {
+            var block = new byte[DataRange.BLOCK_BYTES];
+            for (DataRange range : ranges) {
+                for (long at = range.offset(); at < range.end(); at += block.length) {
+                    int count = (int) Math.min(block.length, range.end() - at);
+                    readFully(block, count);
+                    sink.accept(at, ByteBuffer.wrap(block, 0, count));
+                }
+            }
+        }
+
+        @Override
+        public boolean isInStream() {
+            return true;
+        }
+    }
+}

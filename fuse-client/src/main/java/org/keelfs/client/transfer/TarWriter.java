@@ -1,0 +1,198 @@
+package org.keelfs.client.transfer;
+
+import java.io.BufferedOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.attribute.FileTime;
+import java.util.Arrays;
+import java.util.Iterator;
+import java.util.List;
+import java.util.StringJoiner;
+import java.util.concurrent.TimeUnit;
+import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
+import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
+import org.apache.commons.compress.archivers.tar.TarConstants;
+import org.keelfs.client.transfer.TreeSource.DataRange;
+import org.keelfs.client.volume.EntryPath;
+import org.keelfs.model.FileType;
+import org.keelfs.namespace.Acl;
+import org.keelfs.namespace.Xattrs;
+
+/**
+ * Writes a tar stream in the format pax, with the extensions of GNU tar. Only {@link #finish}
+ * writes the end mark. Used by one thread.
+ */
+final class TarWriter {
+    private static final int BLOCK = TarConstants.DEFAULT_RCDSIZE;
+    private static final int BUFFER_BYTES = 64 << 10;
+
+    /** A global header ends with the comment that passes this size. */
+    private static final int COMMENTS_BYTES = 256 << 10;
+
+    private final OutputStream buffered;
+    private final TarArchiveOutputStream tar;
+
+    /** Writes the bytes of an entry. */
+    interface Body {
+        void writeTo(OutputStream out) throws IOException;
+    }
+
+    TarWriter(OutputStream out) {
+        buffered = new BufferedOutputStream(out, BUFFER_BYTES);
+        tar =
+                new TarArchiveOutputStream(
+                        buffered, TarConstants.DEFAULT_BLKSIZE, StandardCharsets.ISO_8859_1.name());
+        tar.setBigNumberMode(TarArchiveOutputStream.BIGNUMBER_STAR);
+    }
+
+    /**
+     * @param comments ASCII
+     */
+    void writeComments(List<String> comments) throws IOException {
+        Iterator<String> rest = comments.iterator();
+        while (rest.hasNext()) {
+            TarArchiveEntry header =
+                    header("pax_global_header", TarConstants.LF_PAX_GLOBAL_EXTENDED_HEADER);
+            // The library has one value for each key, so the lines share a record.
+            var lines = new StringJoiner("\n");
+            while (rest.hasNext() && lines.length() < COMMENTS_BYTES) {
+                lines.add(rest.next());
+            }
+            header.addPaxHeader(PaxRecords.COMMENT, lines.toString());
+            tar.putArchiveEntry(header);
+        }
+    }
+
+    /**
+     * @param ranges the parts of the file that the body writes
+     */
+    void write(TreeEntry entry, List<DataRange> ranges, Body body) throws IOException {
+        String path =
+                "./"
+                        + entry.path().raw()
+                        + (entry.type() == FileType.DIRECTORY && !entry.path().isTop() ? "/" : "");
+        long stored = ranges.stream().mapToLong(DataRange::length).sum();
+        boolean isSparse = typeOf(entry) == TarConstants.LF_NORMAL && stored < entry.size();
+        var records = new StringBuilder();
+        byte[] map = new byte[0];
+        String name;
+        if (isSparse) {
+            PaxRecords.append(records, PaxRecords.SPARSE_MAJOR, "1");
+            PaxRecords.append(records, "GNU.sparse.minor", "0");
+            PaxRecords.append(records, PaxRecords.SPARSE_NAME, path);
+            PaxRecords.append(records, PaxRecords.SPARSE_SIZE, Long.toString(entry.size()));
+            map = mapOf(ranges, entry.size());
+            name = cut("./GNUSparseFile.0/" + entry.path().raw());
+        } else {
+            name = fitted(records, "path", path);
+        }
+        TarArchiveEntry header = header(name, typeOf(entry));
+        EntryPath linkTo = entry.linkTo();
+        header.setLinkName(
+                fitted(records, "linkpath", linkTo == null ? entry.target() : "./" + linkTo.raw()));
+        header.setSize(map.length + stored);
+        describe(entry, header, records);
+
+        byte[] extended = EntryPath.bytes(records.toString());
+        TarArchiveEntry extension =
+                header("./PaxHeaders/entry", TarConstants.LF_PAX_EXTENDED_HEADER_LC);
+        extension.setSize(extended.length);
+        tar.putArchiveEntry(extension);
+        tar.write(extended);
+        tar.closeArchiveEntry();
+        tar.putArchiveEntry(header);
+        tar.write(map);
+        body.writeTo(tar);
+        tar.closeArchiveEntry();
+    }
+
+    private static TarArchiveEntry header(String name, byte type) {
+        var header = new TarArchiveEntry(name, type);
+        header.setLastModifiedTime(FileTime.fromMillis(0));
+        return header;
+    }
+
+    /** The text for a field of the header. A longer text also gets a record. */
+    private static String fitted(StringBuilder records, String key, String text) {
+        if (text.length() < TarConstants.NAMELEN) {
+            return text;
+        }
+        PaxRecords.append(records, key, text);
+        return cut(text);
+    }
+
+    /** A slash at the end would make the entry a directory. */
+    private static String cut(String text) {
+        return text.length() < TarConstants.NAMELEN
+                ? text
+                : text.substring(0, TarConstants.NAMELEN - 2) + "~";
+    }
+
+    private static void describe(TreeEntry entry, TarArchiveEntry header, StringBuilder records) {
+        TreeEntry.Stat stat = entry.stat();
+        header.setMode(stat.mode());
+        header.setUserId(Integer.toUnsignedLong(stat.uid()));
+        header.setGroupId(Integer.toUnsignedLong(stat.gid()));
+        header.setDevMajor(entry.major());
+        header.setDevMinor(entry.minor());
+        header.setLastModifiedTime(
+                FileTime.from(Math.max(0, stat.mtimeNs()), TimeUnit.NANOSECONDS));
+        PaxRecords.append(records, "mtime", PaxRecords.formatTime(stat.mtimeNs()));
+        if (stat.atimeNs() instanceof Long atimeNs) {
+            PaxRecords.append(records, "atime", PaxRecords.formatTime(atimeNs));
+        }
+        entry.xattrs()
+                .forEach(
+                        (name, value) -> {
+                            if (Xattrs.isAcl(name)) {
+                                PaxRecords.append(
+                                        records,
+                                        name.equals(Acl.ACCESS)
+                                                ? PaxRecords.ACCESS_ACL
+                                                : PaxRecords.DEFAULT_ACL,
+                                        AclText.format(value));
+                            } else {
+                                PaxRecords.append(
+                                        records, PaxRecords.keyOf(name), EntryPath.raw(value));
+                            }
+                        });
+    }
+
+    private static byte typeOf(TreeEntry entry) {
+        if (entry.linkTo() != null) {
+            return TarConstants.LF_LINK;
+        }
+        return switch (entry.type()) {
+            case REGULAR -> TarConstants.LF_NORMAL;
+            case DIRECTORY -> TarConstants.LF_DIR;
+            case SYMLINK -> TarConstants.LF_SYMLINK;
+            case CHARACTER_DEVICE -> TarConstants.LF_CHR;
+            case BLOCK_DEVICE -> TarConstants.LF_BLK;
+            case FIFO -> TarConstants.LF_FIFO;
+            case SOCKET -> throw new IllegalArgumentException("tar has no sockets");
+        };
+    }
+
+    /**
+     * The map of the sparse format 1.0, in whole blocks. GNU tar takes the size from an empty range
+     * at the end.
+     */
+    private static byte[] mapOf(List<DataRange> ranges, long size) {
+        var map = new StringBuilder().append(ranges.size() + 1).append('\n');
+        ranges.forEach(
+                range ->
+                        map.append(range.offset())
+                                .append('\n')
+                                .append(range.length())
+                                .append('\n'));
+        map.append(size).append("\n0\n");
+        return Arrays.copyOf(
+                EntryPath.bytes(map.toString()), Math.ceilDiv(map.length(), BLOCK) * BLOCK);
+    }
+
+    void finish() throws IOException {
+        tar.finish();
+        buffered.flush();
+    }
+}

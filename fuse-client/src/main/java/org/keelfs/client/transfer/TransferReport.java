@@ -1,0 +1,128 @@
+package org.keelfs.client.transfer;
+
+import java.util.EnumSet;
+import java.util.Set;
+import java.util.function.Consumer;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Plural;
+import org.keelfs.base.Printable;
+import org.keelfs.client.volume.EntryPath;
+import org.keelfs.report.Units;
+
+/**
+ * Counts the entries of an export or import, shows the progress, and tells what is left out.
+ * Guarded by itself.
+ */
+public final class TransferReport {
+    private static final long REDRAW_NS = 200_000_000;
+
+    /** These errors concern one entry. All others would hit the next entries too. */
+    private static final Set<Errno> OF_ONE_ENTRY =
+            EnumSet.of(
+                    Errno.EACCES,
+                    Errno.EPERM,
+                    Errno.EROFS,
+                    Errno.EINVAL,
+                    Errno.ENOENT,
+                    Errno.EEXIST,
+                    Errno.ENOTDIR,
+                    Errno.EISDIR,
+                    Errno.ELOOP,
+                    Errno.ENOTEMPTY,
+                    Errno.ENAMETOOLONG,
+                    Errno.E2BIG,
+                    Errno.ERANGE,
+                    Errno.EFBIG,
+                    Errno.EOPNOTSUPP);
+
+    private final Consumer<String> messages;
+    private final ProgressLine line;
+    private final long startNs = System.nanoTime();
+    private long drawnNs = startNs;
+    private long entries;
+    private long bytes;
+    private long failures;
+
+    /**
+     * @param messages gets a line for each warning, and for each entry that is left out
+     */
+    public TransferReport(Consumer<String> messages, ProgressLine line) {
+        this.line = line;
+        this.messages = messages;
+    }
+
+    /** Whether the work can go on with the next entry. */
+    static boolean isOfOneEntry(FsException failure) {
+        return OF_ONE_ENTRY.contains(failure.errno());
+    }
+
+    /** The same failure with the path in its message. */
+    public static FsException at(Object path, FsException failure) {
+        return new FsException(failure.errno(), path + ": " + reason(failure), failure);
+    }
+
+    private static String reason(FsException failure) {
+        return failure.errno().name().equals(failure.getMessage())
+                ? LocalFiles.describe(failure.errno().number())
+                : String.valueOf(failure.getMessage());
+    }
+
+    synchronized void onCopied(int moreEntries, long moreBytes) {
+        entries += moreEntries;
+        bytes += moreBytes;
+        long nowNs = System.nanoTime();
+        if (line.isShown() && nowNs - drawnNs >= REDRAW_NS) {
+            drawnNs = nowNs;
+            line.show(text());
+        }
+    }
+
+    synchronized void warn(String message) {
+        line.show("");
+        messages.accept(Printable.of(message));
+    }
+
+    void onSocket(EntryPath path) {
+        warn(path + ": a socket is skipped");
+    }
+
+    /** Reports the failure of one entry. Throws a failure that must end the command. */
+    void onFailure(Object path, FsException failure) {
+        if (!isOfOneEntry(failure)) {
+            throw at(path, failure);
+        }
+        onLeftOut(path, reason(failure));
+    }
+
+    synchronized void onLeftOut(Object path, String why) {
+        failures++;
+        warn(path + ": " + why);
+    }
+
+    synchronized boolean isComplete() {
+        return failures == 0;
+    }
+
+    /** Leaves the last line of progress on the terminal. */
+    public synchronized void end() {
+        line.end(text());
+    }
+
+    public synchronized void requireComplete() {
+        if (failures > 0) {
+            throw new TransferException(
+                    Errno.EIO,
+                    Plural.of(failures, "entry is", "entries are") + " missing or incomplete");
+        }
+    }
+
+    private String text() {
+        double seconds = Math.max(1, System.nanoTime() - startNs) / 1e9;
+        return "%s, %s, %s/s"
+                .formatted(
+                        Plural.of(entries, "entry", "entries"),
+                        Units.bytes(bytes),
+                        Units.bytes((long) (bytes / seconds)));
+    }
+}

@@ -1,0 +1,54 @@
+package org.keelfs.client.transfer;
+
+import java.util.SortedMap;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.client.volume.EntryPath;
+import org.keelfs.model.FileType;
+import org.keelfs.model.Name;
+
+/**
+ * One name of a tree, with what export and import carry of its inode.
+ *
+ * @param rdev as in {@link Attributes}
+ * @param size of a regular file
+ * @param target of a symbolic link, one char for each byte
+ * @param linkTo an earlier path of the same inode; the entry then has no bytes. A link to the
+ *     entry's own path changes only the attributes of an existing file
+ * @param xattrs including the ACLs, in the form of Linux
+ */
+record TreeEntry(
+        EntryPath path,
+        FileType type,
+        Stat stat,
+        int rdev,
+        long size,
+        String target,
+        @Nullable EntryPath linkTo,
+        SortedMap<Name, byte[]> xattrs) {
+    /**
+     * @param atimeNs null if the source has none
+     */
+    record Stat(int mode, int uid, int gid, long mtimeNs, @Nullable Long atimeNs) {}
+
+    private static final int MAJOR_MAX = 0xfff;
+    private static final int MINOR_MAX = 0xfffff;
+
+    /** new_encode_dev of linux/kdev_t.h. */
+    static int rdev(int major, int minor) {
+        FsException.require(
+                (major & ~MAJOR_MAX) == 0 && (minor & ~MINOR_MAX) == 0,
+                Errno.EINVAL,
+                "the device number is too large");
+        return (minor & 0xff) | major << 8 | (minor & ~0xff) << 12;
+    }
+
+    int major() {
+        return rdev >>> 8 & MAJOR_MAX;
+    }
+
+    int minor() {
+        return (rdev & 0xff) | (rdev >>> 12 & 0xfff00);
+    }
+}

@@ -1,0 +1,163 @@
+package org.keelfs.client.transfer;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.util.concurrent.ExecutorService;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.client.api.Call;
+import org.keelfs.client.api.FileLock;
+import org.keelfs.client.api.FileSystem;
+import org.keelfs.client.api.OpenFlags;
+import org.keelfs.client.transfer.TreeSource.Sourced;
+import org.keelfs.client.transfer.TreeWriter.SourceKind;
+import org.keelfs.client.volume.EntryPath;
+import org.keelfs.client.volume.VolumeFiles;
+import org.keelfs.client.volume.VolumeTree;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.VolumeRole;
+
+/**
+ * One import of a tar stream or a local directory into a directory of a volume. Used by one thread.
+ */
+public final class TreeImport {
+    private final VolumeTree volume;
+    private final EntryPath to;
+    private final Runnable sync;
+    private final TransferReport report;
+    private final Supplier<ExecutorService> workers;
+
+    /**
+     * @param to a directory of the volume, which is made if need be
+     * @param sync makes all changes durable, or throws
+     * @param workers makes the threads of one run, which closes them
+     */
+    public TreeImport(
+            FileSystem files,
+            Call call,
+            String to,
+            Runnable sync,
+            TransferReport report,
+            Supplier<ExecutorService> workers) {
+        this.volume = new VolumeTree(files, call, InodeId.ROOT);
+        this.to = EntryPath.of(VolumeFiles.components(to));
+        this.sync = sync;
+        this.report = report;
+        this.workers = workers;
+    }
+
+    /** Copies the contents of a directory of this host. */
+    public void fromDirectory(Path directory) throws IOException {
+        try (var source = new LocalTree(directory, report)) {
+            VolumeTree tree = target();
+            new Mirror(tree, sync, report).forget();
+            copy(source.next(), source, tree, SourceKind.DIRECTORY);
+        }
+        report.requireComplete();
+    }
+
+    /**
+     * @param force applies a stream of changes also to a directory in another state
+     */
+    public void fromStream(InputStream in, boolean force) throws IOException {
+        var header = new ExportHeader();
+        var source = new TarReader(in, report, header::onComment);
+        // The header is complete when the first entry has come. Nothing changes before.
+        Sourced first = source.next();
+        VolumeTree tree = target();
+        var mirror = new Mirror(tree, sync, report);
+        String snapshot = header.snapshot();
+        if (snapshot == null) {
+            mirror.forget();
+            copy(first, source, tree, SourceKind.TAR);
+            report.requireComplete();
+            return;
+        }
+        long handle =
+                tree.files().openDirectory(tree.call(), tree.top(), OpenFlags.READ_ONLY).handle();
+        try {
+            lock(tree, handle);
+            String since = header.since();
+            if (since != null && mirror.isAt(snapshot)) {
+                report.warn("the directory has these changes already");
+                in.transferTo(OutputStream.nullOutputStream());
+                // The first entry is the top directory. The last run may have ended before it set
+                // its mode back.
+                copy(first, () -> null, tree, SourceKind.EXPORT);
+                return;
+            }
+            boolean isCopy = since != null || mirror.beginWhole(snapshot);
+            if (since != null) {
+                mirror.beginChanges(snapshot, since, header.oldNames(), force);
+            }
+            copy(first, source, tree, isCopy ? SourceKind.EXPORT : SourceKind.TAR);
+            if (header.isIncomplete()) {
+                throw new TransferException(Errno.EIO, "the export has left entries out");
+            }
+            report.requireComplete();
+            if (isCopy) {
+                mirror.onComplete(snapshot);
+            }
+        } finally {
+            tree.files().release(tree.call(), tree.top(), handle, handle, true);
+        }
+    }
+
+    private VolumeTree target() {
+        FsException.require(
+                volume.files().rights().role() != VolumeRole.READER,
+                Errno.EROFS,
+                "you may only read this volume");
+        try {
+            return volume.below(volume.makeDirectories(to));
+        } catch (FsException e) {
+            throw TransferReport.at("/" + EntryPath.shown(to.raw()), e);
+        }
+    }
+
+    /**
+     * Two imports must not move the same names. The lock of a killed import ends with its session.
+     */
+    private void lock(VolumeTree tree, long handle) {
+        var lock =
+                new FileLock(true, FileLock.Type.EXCLUSIVE, 0, Long.MAX_VALUE, tree.call().pid());
+        try {
+            tree.files().setLock(tree.call(), tree.top(), handle, handle, lock, false);
+        } catch (FsException e) {
+            if (e.errno() != Errno.EAGAIN) {
+                throw e;
+            }
+            report.warn("waiting for another import into this directory");
+            tree.files().setLock(tree.call(), tree.top(), handle, handle, lock, true);
+        }
+    }
+
+    /** The entries in front of the damage of a stream are imported. */
+    private void copy(@Nullable Sourced first, TreeSource source, VolumeTree tree, SourceKind kind)
+            throws IOException {
+        IOException damage = null;
+        try (var writer = new TreeWriter(tree, report, kind, workers.get())) {
+            try {
+                for (Sourced next = first; next != null; next = source.next()) {
+                    writer.write(next);
+                }
+            } catch (IOException e) {
+                damage = e;
+            } catch (UncheckedIOException e) {
+                damage = e.getCause();
+            }
+            writer.finish();
+            sync.run();
+        } finally {
+            report.end();
+        }
+        if (damage != null) {
+            throw damage;
+        }
+    }
+}

@@ -1,0 +1,342 @@
+package org.keelfs.client.transfer;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutorService;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.client.mount.ClientStack;
+import org.keelfs.client.transfer.FileRestore.LiveName;
+import org.keelfs.client.volume.EntryPath;
+import org.keelfs.client.volume.VolumeTree;
+import org.keelfs.client.volume.VolumeTree.PageName;
+import org.keelfs.model.Attributes;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
+import org.keelfs.namespace.Modes;
+import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
+
+/**
+ * One restore of a file or a tree (DESIGN, "Snapshots"). One thread walks the directories, and
+ * workers restore the files. Never follows a symbolic link.
+ */
+public final class TreeRestore implements AutoCloseable {
+
+    private static final int WAITING_MAX = 512;
+
+    private final ClientStack client;
+    private final VolumeTree live;
+    private final VolumeTree old;
+    private final RestoreOrder order;
+    private final TransferReport report;
+    private final FileComparison comparison;
+    private final FileRestore files;
+    private final ExecutorService workers;
+    private final Deque<CompletableFuture<Void>> pending = new ArrayDeque<>();
+    private final Deque<DirectoryPair> unlisted = new ArrayDeque<>();
+
+    /**
+     * Each new name changes the mtime of its directory, so directories get their attributes at the
+     * end.
+     */
+    private final Map<InodeId, DirectoryPair> directories = new LinkedHashMap<>();
+
+    /** The old files with several names. They come last, when all their names are known. */
+    private final Map<InodeId, List<LiveName>> links = new LinkedHashMap<>();
+
+    private record DirectoryPair(Attributes old, InodeId live, EntryPath path) {}
+
+    /**
+     * @param old the root of the snapshot
+     */
+    public TreeRestore(
+            ClientStack client,
+            VolumeTree old,
+            RestoreOrder order,
+            TransferReport report,
+            ExecutorService workers) {
+        this.workers = workers;
+        this.client = client;
+        this.old = old;
+        this.live = old.below(InodeId.ROOT);
+        this.order = order;
+        this.report = report;
+        this.comparison = new FileComparison(live, client.chunkMaps());
+        this.files = new FileRestore(client, live, order, report);
+    }
+
+    /** Reports each entry that is left out. Throws what must end the restore. */
+    public void run() {
+        Attributes top = old.get(order.path());
+        EntryPath to = order.to();
+        if (order.removes() && top.isDirectory() && live.find(to) != null) {
+            renameBack();
+        }
+        if (to.isTop()) {
+            enter(new DirectoryPair(top, InodeId.ROOT, to));
+        } else {
+            var name =
+                    new LiveName(
+                            order.isInPlace()
+                                    ? directoryAt(to.parent())
+                                    : live.directory(to.parent()),
+                            to);
+            attempt(to, () -> visit(top, name));
+        }
+        while (!unlisted.isEmpty()) {
+            DirectoryPair next = unlisted.pop();
+            attempt(next.path(), () -> list(next));
+        }
+        links.forEach(
+                (inode, names) ->
+                        start(
+                                names.getFirst().path(),
+                                () -> restoreLinks(old.attributes(inode), names)));
+        awaitAllBut(0);
+        List.copyOf(directories.values())
+                .reversed()
+                .forEach(each -> attempt(each.path(), () -> finish(each)));
+        requireSnapshots();
+    }
+
+    private void renameBack() {
+        var renames = new RenamesBack(live);
+        try {
+            client.snapshots()
+                    .diff(
+                            order.from().getNumber(),
+                            Objects.requireNonNull(order.undo()).getNumber(),
+                            change -> renames.add(change, order.path()));
+        } catch (FsException e) {
+            if (e.errno() != Errno.EMLINK && e.errno() != Errno.ENAMETOOLONG) {
+                throw e;
+            }
+            report.warn("renamed files may get new inode numbers: " + e.getMessage());
+        }
+        renames.run(this::directoryAt);
+    }
+
+    /** The live directory at an old path. Missing ones get the rights of then. */
+    private InodeId directoryAt(EntryPath path) {
+        InodeId at = InodeId.ROOT;
+        for (EntryPath step : path.steps()) {
+            Attributes found = live.find(at, step.name());
+            FsException.require(
+                    found == null || found.isDirectory(),
+                    Errno.ENOTDIR,
+                    step + " is no directory now; symbolic links are not followed");
+            at =
+                    found != null
+                            ? found.inode()
+                            : makeDirectory(old.get(step), new LiveName(at, step));
+        }
+        return at;
+    }
+
+    /** The attributes come at once too: a repetition without --force leaves the directory alone. */
+    private InodeId makeDirectory(Attributes then, LiveName name) {
+        InodeId made =
+                live.files()
+                        .makeDirectory(live.call(), name.parent(), name.path().name(), 0700)
+                        .attributes()
+                        .inode();
+        files.setAttributesIfOwner(then, made, name.path());
+        boolean _ = live.openUp(live.attributes(made));
+        directories.put(made, new DirectoryPair(then, made, name.path()));
+        return made;
+    }
+
+    private void enter(DirectoryPair pair) {
+        unlisted.push(pair);
+        if (order.overwrites()) {
+            directories.put(pair.live(), pair);
+        }
+    }
+
+    private void visit(Attributes then, LiveName name) {
+        report.onCopied(1, then.isRegular() ? then.size() : 0);
+        Attributes now = files.find(name);
+        if (then.isDirectory()) {
+            live.files().access(live.call(), then.inode(), Modes.READ | Modes.EXECUTE);
+            if (now != null && !now.isDirectory()) {
+                files.requireMayRemove(now);
+                live.remove(name.parent(), name.path().name(), false);
+            }
+            enter(
+                    new DirectoryPair(
+                            then,
+                            now != null && now.isDirectory()
+                                    ? now.inode()
+                                    : makeDirectory(then, name),
+                            name.path()));
+            return;
+        }
+        if (now != null && now.isDirectory() && order.removes()) {
+            remove(name);
+        }
+        if (then.linkCount() > 1) {
+            links.computeIfAbsent(then.inode(), _ -> new ArrayList<>()).add(name);
+        } else {
+            start(
+                    name.path(),
+                    () -> {
+                        var _ = files.restore(then, name);
+                    });
+        }
+    }
+
+    private void list(DirectoryPair pair) {
+        InodeId then = pair.old().inode();
+        var surplus = new ArrayList<LiveName>();
+        if (order.removes()) {
+            forEachName(
+                    pair.live(),
+                    name -> {
+                        if (old.find(then, name) == null) {
+                            surplus.add(new LiveName(pair.live(), pair.path().child(name)));
+                        }
+                    });
+        }
+        if (!surplus.isEmpty()) {
+            requireSnapshots();
+            surplus.forEach(this::remove);
+        }
+        forEachName(
+                then,
+                name -> {
+                    EntryPath path = pair.path().child(name);
+                    attempt(
+                            path,
+                            () -> {
+                                Attributes file = old.find(then, name);
+                                if (file == null) {
+                                    throw new FsException(
+                                            Errno.ESTALE, "the snapshot was deleted meanwhile");
+                                }
+                                visit(file, new LiveName(pair.live(), path));
+                            });
+                });
+    }
+
+    private void forEachName(InodeId directory, Consumer<Name> action) {
+        for (List<PageName> page = live.page(directory, 0);
+                !page.isEmpty();
+                page = live.page(directory, page.getLast().position())) {
+            page.forEach(each -> action.accept(each.name()));
+        }
+    }
+
+    /** Removes a file or a tree, as far as the snapshot for the undo has it. */
+    private void remove(LiveName top) {
+        var open = new ArrayDeque<>(List.of(top));
+        var emptied = new ArrayDeque<LiveName>();
+        while (!open.isEmpty()) {
+            LiveName name = open.pop();
+            attempt(
+                    name.path(),
+                    () -> {
+                        if (files.find(name) instanceof Attributes now) {
+                            files.requireMayRemove(now);
+                            if (now.isDirectory()) {
+                                emptied.push(name);
+                                forEachName(
+                                        now.inode(),
+                                        child ->
+                                                open.push(
+                                                        new LiveName(
+                                                                now.inode(),
+                                                                name.path().child(child))));
+                            } else {
+                                client.vfs().prefetcher().beforeChange(live.call(), now.inode());
+                                live.remove(name.parent(), name.path().name(), false);
+                            }
+                        }
+                    });
+        }
+        emptied.forEach(
+                name ->
+                        attempt(
+                                name.path(),
+                                () -> live.remove(name.parent(), name.path().name(), true)));
+    }
+
+    /** A name that still has the inode comes first. */
+    private void restoreLinks(Attributes then, List<LiveName> names) {
+        LiveName first =
+                names.stream()
+                        .filter(name -> files.isSameInode(then, files.find(name)))
+                        .findFirst()
+                        .orElse(names.getFirst());
+        InodeId inode;
+        try {
+            inode = files.restore(then, first);
+        } catch (FsException e) {
+            names.forEach(name -> report.onFailure(name.path(), e));
+            return;
+        }
+        names.forEach(name -> attempt(name.path(), () -> files.link(inode, name)));
+    }
+
+    private void finish(DirectoryPair pair) {
+        if (!comparison.hasSameAttributes(pair.old(), live.attributes(pair.live()))) {
+            files.setAttributesIfOwner(pair.old(), pair.live(), pair.path());
+        }
+    }
+
+    /** The directories of a deleted snapshot must not pass as empty ones. */
+    private void requireSnapshots() {
+        List<Integer> living =
+                client.snapshots().list(false).getSnapshotsList().stream()
+                        .filter(each -> !each.getDeleting())
+                        .map(SnapshotValue::getNumber)
+                        .toList();
+        Stream.concat(Stream.of(order.from()), Stream.ofNullable(order.undo()))
+                .forEach(
+                        each ->
+                                FsException.require(
+                                        living.contains(each.getNumber()),
+                                        Errno.ESTALE,
+                                        "the snapshot "
+                                                + each.getName()
+                                                + " was deleted meanwhile"));
+    }
+
+    private void attempt(EntryPath path, Runnable step) {
+        try {
+            step.run();
+        } catch (FsException e) {
+            report.onFailure(path, e);
+        }
+    }
+
+    private void start(EntryPath path, Runnable step) {
+        awaitAllBut(WAITING_MAX);
+        pending.add(CompletableFuture.runAsync(() -> attempt(path, step), workers));
+    }
+
+    private void awaitAllBut(int count) {
+        try {
+            while (pending.size() > count) {
+                pending.remove().join();
+            }
+        } catch (CompletionException e) {
+            throw e.getCause() instanceof RuntimeException cause ? cause : e;
+        }
+    }
+
+    /** Waits for the files that are begun. */
+    @Override
+    public void close() {
+        pending.forEach(work -> work.cancel(false));
+        workers.close();
+    }
+}

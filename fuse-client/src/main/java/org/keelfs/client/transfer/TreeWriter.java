@@ -1,0 +1,363 @@
+package org.keelfs.client.transfer;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.util.HexFormat;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.SequencedMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutorService;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.client.api.AttributeChange;
+import org.keelfs.client.api.Call;
+import org.keelfs.client.api.Created;
+import org.keelfs.client.api.FileSystem;
+import org.keelfs.client.api.OpenFlags;
+import org.keelfs.client.transfer.TreeSource.Contents;
+import org.keelfs.client.transfer.TreeSource.Sourced;
+import org.keelfs.client.volume.EntryPath;
+import org.keelfs.client.volume.VolumeTree;
+import org.keelfs.crypto.Sha256;
+import org.keelfs.model.Attributes;
+import org.keelfs.model.FileType;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
+
+/**
+ * Writes entries into a tree of a volume. One thread calls this class, and makes all names in the
+ * order of the entries. Workers fill the files meanwhile.
+ *
+ * <p>An existing file is replaced by a rename when the new one is complete. The temporary name
+ * follows from the final one, so the next run removes what an interrupted run has left.
+ */
+final class TreeWriter implements AutoCloseable {
+
+    /** Files that wait for a worker, each with at most 256 KiB or a descriptor. */
+    private static final int WAITING_MAX = 128;
+
+    private static final ByteBuffer ZEROS =
+            ByteBuffer.allocate(TreeSource.DataRange.BLOCK_BYTES).asReadOnlyBuffer();
+
+    /** Where the entries come from. */
+    enum SourceKind {
+        /** A file with the same size and mtime counts as copied, as with rsync(1). */
+        DIRECTORY,
+        TAR,
+        /** The top directory loses the xattrs that the source lacks, like all other directories. */
+        EXPORT
+    }
+
+    private final VolumeTree tree;
+    private final FileSystem files;
+    private final Call call;
+    private final TransferReport report;
+    private final SourceKind kind;
+    private final AttributeWriter attributes;
+    private final ExecutorService workers;
+
+    /** The unfinished work of the workers, the oldest first. */
+    private final SequencedMap<EntryPath, CompletableFuture<Void>> pending = new LinkedHashMap<>();
+
+    /**
+     * Each new name changes the mtime of its directory, so directories get their attributes at the
+     * end.
+     */
+    private final Map<InodeId, TreeEntry> directories = new LinkedHashMap<>();
+
+    private EntryPath lastPath = EntryPath.TOP;
+    private InodeId lastDirectory;
+
+    /** A name that is being made. */
+    private record Spot(InodeId parent, Name name, Name madeAs) {}
+
+    private interface EntryStep {
+        void run() throws IOException;
+    }
+
+    TreeWriter(VolumeTree tree, TransferReport report, SourceKind kind, ExecutorService workers) {
+        this.workers = workers;
+        this.tree = tree;
+        this.files = tree.files();
+        this.call = tree.call();
+        this.report = report;
+        this.kind = kind;
+        this.attributes = new AttributeWriter(tree, report);
+        this.lastDirectory = tree.top();
+    }
+
+    /** Reports an entry that is refused. Throws what must end the import. */
+    void write(Sourced sourced) {
+        TreeEntry entry = sourced.entry();
+        EntryStep rest = () -> {};
+        try {
+            await(entry.path());
+            rest = begin(entry, sourced.contents());
+        } catch (FsException e) {
+            report.onFailure(entry.path(), e);
+        }
+        EntryStep step = rest;
+        Runnable work =
+                () -> {
+                    try (Contents _ = sourced.contents()) {
+                        run(entry.path(), step);
+                    }
+                };
+        if (sourced.contents().isInStream() || entry.type() == FileType.DIRECTORY) {
+            work.run();
+        } else {
+            start(entry.path(), work);
+        }
+        report.onCopied(1, 0);
+    }
+
+    private void run(EntryPath path, EntryStep step) {
+        try {
+            step.run();
+        } catch (FsException e) {
+            report.onFailure(path, e);
+        } catch (LocalFiles.LocalException e) {
+            report.onLeftOut(path, String.valueOf(e.getMessage()));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private void start(EntryPath path, Runnable work) {
+        await(path);
+        if (pending.size() == WAITING_MAX) {
+            await(pending.firstEntry().getKey());
+        }
+        pending.put(path, CompletableFuture.runAsync(work, workers));
+    }
+
+    private void await(EntryPath path) {
+        CompletableFuture<Void> work = pending.remove(path);
+        try {
+            if (work != null) {
+                work.join();
+            }
+        } catch (CompletionException e) {
+            throw e.getCause() instanceof RuntimeException cause ? cause : e;
+        }
+    }
+
+    /** Makes the name. Returns the rest of the work. */
+    private EntryStep begin(TreeEntry entry, Contents contents) {
+        EntryPath path = entry.path();
+        if (entry.type() == FileType.DIRECTORY) {
+            directories.put(makeDirectory(path), entry);
+            return () -> {};
+        }
+        FsException.require(!path.isTop(), Errno.EISDIR, "the top of the tree must be a directory");
+        Attributes linked = entry.linkTo() instanceof EntryPath first ? linkTarget(first) : null;
+        InodeId parent = parentOf(path);
+        Attributes old = tree.find(parent, path.name());
+        if (old != null && linked != null && old.inode().equals(linked.inode())) {
+            // Other programs write a link to itself for a file that they meet twice.
+            return kind == SourceKind.EXPORT && path.equals(entry.linkTo())
+                    ? () -> attributes.apply(entry, old.inode(), false)
+                    : () -> {};
+        }
+        if (old != null && linked == null && isCopied(entry, old)) {
+            return () -> attributes.apply(entry, old.inode(), false);
+        }
+        Spot spot = clear(parent, path.name(), old);
+        if (linked != null) {
+            var _ = files.link(call, linked.inode(), parent, spot.madeAs());
+            return () -> complete(spot, () -> {});
+        }
+        if (entry.type() == FileType.REGULAR) {
+            Created created =
+                    files.create(
+                            call,
+                            parent,
+                            spot.madeAs(),
+                            0600,
+                            OpenFlags.WRITE_ONLY | OpenFlags.EXCLUSIVE);
+            return () -> complete(spot, () -> fill(entry, contents, created));
+        }
+        InodeId made =
+                (entry.type() == FileType.SYMLINK
+                                ? files.symlink(
+                                        call,
+                                        parent,
+                                        spot.madeAs(),
+                                        EntryPath.bytes(entry.target()))
+                                : files.makeNode(
+                                        call,
+                                        parent,
+                                        spot.madeAs(),
+                                        entry.type().modeBits() | 0600,
+                                        entry.rdev()))
+                        .attributes()
+                        .inode();
+        return () -> complete(spot, () -> attributes.apply(entry, made, false));
+    }
+
+    /**
+     * The size of a file never covers bytes that are not stored. So an interrupted copy has another
+     * size.
+     */
+    private boolean isCopied(TreeEntry entry, Attributes old) {
+        return kind == SourceKind.DIRECTORY
+                && entry.type() == FileType.REGULAR
+                && old.isRegular()
+                && old.size() == entry.size()
+                && old.mtimeNs() == entry.stat().mtimeNs();
+    }
+
+    private Attributes linkTarget(EntryPath first) {
+        first.steps().forEach(this::await);
+        try {
+            return tree.get(first);
+        } catch (FsException e) {
+            throw TransferReport.at("hard link to " + first, e);
+        }
+    }
+
+    private InodeId parentOf(EntryPath path) {
+        EntryPath parent = path.parent();
+        if (!parent.equals(lastPath)) {
+            parent.steps().forEach(this::await);
+            lastDirectory = tree.makeDirectories(parent);
+            lastPath = parent;
+        }
+        return lastDirectory;
+    }
+
+    private InodeId makeDirectory(EntryPath path) {
+        InodeId parent = parentOf(path);
+        Attributes old = path.isTop() ? tree.attributes(parent) : tree.find(parent, path.name());
+        if (old != null && old.isDirectory()) {
+            boolean _ = tree.openUp(old);
+            return old.inode();
+        }
+        if (old != null) {
+            files.unlink(call, parent, path.name());
+        }
+        return files.makeDirectory(call, parent, path.name(), 0700).attributes().inode();
+    }
+
+    /** Chooses a free name for a new inode. An empty directory makes way. */
+    private Spot clear(InodeId parent, Name name, @Nullable Attributes old) {
+        if (old == null) {
+            return new Spot(parent, name, name);
+        }
+        if (old.isDirectory()) {
+            files.removeDirectory(call, parent, name);
+            directories.remove(old.inode());
+            return new Spot(parent, name, name);
+        }
+        Name temporary =
+                Name.of(
+                        ".keelfs-import-"
+                                + HexFormat.of()
+                                        .formatHex(Sha256.begin().digest(name.bytes()), 0, 16));
+        if (tree.find(parent, temporary) != null) {
+            files.unlink(call, parent, temporary);
+        }
+        return new Spot(parent, name, temporary);
+    }
+
+    /**
+     * Completes a new inode and gives it its final name. After a failure the old file stays, and
+     * the new one goes.
+     */
+    private void complete(Spot spot, EntryStep step) throws IOException {
+        try {
+            step.run();
+            if (!spot.madeAs().equals(spot.name())) {
+                files.rename(call, spot.parent(), spot.madeAs(), spot.parent(), spot.name(), 0);
+            }
+        } catch (IOException | FsException e) {
+            try {
+                files.unlink(call, spot.parent(), spot.madeAs());
+            } catch (FsException later) {
+                e.addSuppressed(later);
+            }
+            throw e;
+        }
+    }
+
+    /** Leaves out blocks of zeros. */
+    private void fill(TreeEntry entry, Contents contents, Created created) throws IOException {
+        InodeId inode = created.entry().attributes().inode();
+        long handle = created.opened().handle();
+        try {
+            contents.copyTo(
+                    (offset, bytes) -> {
+                        int count = bytes.remaining();
+                        // A write is short at the end of a quota. The next one throws.
+                        for (int done = bytes.equals(ZEROS.slice(0, count)) ? count : 0;
+                                done < count; ) {
+                            done +=
+                                    files.write(
+                                            call,
+                                            inode,
+                                            handle,
+                                            offset + done,
+                                            bytes.slice(bytes.position() + done, count - done),
+                                            OpenFlags.WRITE_ONLY,
+                                            false,
+                                            false);
+                        }
+                        report.onCopied(0, count);
+                    });
+            if (tree.attributes(inode).size() < entry.size()) {
+                var _ =
+                        files.setAttributes(
+                                call,
+                                inode,
+                                new AttributeChange(
+                                        null,
+                                        null,
+                                        null,
+                                        entry.size(),
+                                        null,
+                                        null,
+                                        null,
+                                        handle,
+                                        false));
+            }
+            files.flush(call, inode, handle, 0);
+            attributes.apply(entry, inode, false);
+        } finally {
+            files.release(call, inode, handle, 0, false);
+        }
+    }
+
+    /** Waits for the files, and gives the directories their attributes. */
+    void finish() {
+        List.copyOf(pending.keySet()).forEach(this::await);
+        directories.forEach(
+                (inode, entry) ->
+                        start(
+                                entry.path(),
+                                () -> run(entry.path(), () -> finishDirectory(entry, inode))));
+        List.copyOf(pending.keySet()).forEach(this::await);
+    }
+
+    /** The top directory existed before. It may belong to another user, and may have pack rules. */
+    private void finishDirectory(TreeEntry entry, InodeId inode) {
+        boolean isTop = entry.path().isTop();
+        try {
+            attributes.apply(entry, inode, isTop && kind != SourceKind.EXPORT);
+        } catch (FsException e) {
+            if (!isTop || e.errno() != Errno.EPERM) {
+                throw e;
+            }
+        }
+    }
+
+    /** Waits for the workers. */
+    @Override
+    public void close() {
+        workers.close();
+    }
+}

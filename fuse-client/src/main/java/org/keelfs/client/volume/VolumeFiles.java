@@ -1,0 +1,331 @@
+package org.keelfs.client.volume;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.ReadableByteChannel;
+import java.nio.channels.WritableByteChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.FileSystemException;
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.SplittableRandom;
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.client.api.Call;
+import org.keelfs.client.api.Created;
+import org.keelfs.client.api.Entry;
+import org.keelfs.client.api.FileSystem;
+import org.keelfs.client.api.Opened;
+import org.keelfs.client.pack.PackCheck;
+import org.keelfs.client.pack.Packer;
+import org.keelfs.client.quota.MountQuotas;
+import org.keelfs.model.Attributes;
+import org.keelfs.model.FileType;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
+
+/**
+ * Files of a volume by their paths, without a mount. Uses the same core as a mount. Does not follow
+ * symbolic links. Used by one thread.
+ */
+public final class VolumeFiles {
+    private static final int BLOCK_BYTES = 1 << 20;
+    private static final int O_RDONLY = 0;
+    private static final int O_WRONLY = 1;
+
+    /** The umask or a default ACL takes bits away. */
+    private static final int DIRECTORY_MODE = 0777;
+
+    /**
+     * Java puts this character in the place of every byte that is not UTF-8. Different names would
+     * become the same.
+     */
+    private static final char UNDECODED = '\uFFFD';
+
+    private final FileSystem files;
+    private final Call call;
+
+    public VolumeFiles(FileSystem files, Call call) {
+        this.files = files;
+        this.call = call;
+    }
+
+    /** One entry of a listing. */
+    public record Listed(String name, Attributes attributes) {}
+
+    /** Writes the contents of a new file. */
+    public interface FileFiller {
+        void fill(InodeId inode, long handle) throws IOException;
+    }
+
+    /** Attributes of the file at a path. */
+    public Attributes attributes(String path) {
+        return resolve(components(path), path);
+    }
+
+    /** The value of {@link MountQuotas#USAGE}. */
+    public String usage(String path) {
+        return new String(
+                files.getXattr(call, attributes(path).inode(), MountQuotas.USAGE),
+                StandardCharsets.US_ASCII);
+    }
+
+    /** The entries of a directory by name, or the file itself. */
+    public List<Listed> list(String path) {
+        Attributes at = attributes(path);
+        if (!at.isDirectory()) {
+            return List.of(new Listed(path, at));
+        }
+        List<Name> names = names(at.inode());
+        names.sort(null);
+        var listed = new ArrayList<Listed>();
+        for (Name name : names) {
+            try {
+                listed.add(
+                        new Listed(
+                                name.toString(),
+                                files.lookup(call, at.inode(), name).attributes()));
+            } catch (FsException e) {
+                if (e.errno() != Errno.ENOENT) { // The entry was removed meanwhile.
+                    throw e;
+                }
+            }
+        }
+        return listed;
+    }
+
+    public List<Name> names(InodeId directory) {
+        Opened opened = files.openDirectory(call, directory, O_RDONLY);
+        try {
+            var names = new ArrayList<Name>();
+            long[] position = {0};
+            int before;
+            do {
+                before = names.size();
+                files.readDirectory(
+                        call,
+                        directory,
+                        opened.handle(),
+                        position[0],
+                        false,
+                        (name, inode, type, nextPosition, entry) -> {
+                            position[0] = nextPosition;
+                            String text = name.toString();
+                            if (!text.equals(".") && !text.equals("..")) {
+                                names.add(name);
+                            }
+                            return true;
+                        });
+            } while (names.size() > before);
+            return names;
+        } finally {
+            files.releaseDirectory(call, directory, opened.handle());
+        }
+    }
+
+    /**
+     * Copies the content of a file out, and checks the SHA-256 of its packs.
+     *
+     * @param onCopied gets the number of bytes so far
+     */
+    public void read(String path, WritableByteChannel to, Packer packer, LongConsumer onCopied)
+            throws IOException {
+        Attributes at = attributes(path);
+        if (at.isDirectory()) {
+            throw new FsException(Errno.EISDIR, path + " is a directory");
+        }
+        if (!at.isRegular()) {
+            throw new FsException(Errno.EINVAL, path + " is no regular file");
+        }
+        Opened opened = files.open(call, at.inode(), O_RDONLY);
+        try {
+            ByteBuffer block = ByteBuffer.allocateDirect(BLOCK_BYTES);
+            var check = new PackCheck(packer, call, at);
+            long offset = 0;
+            while (true) {
+                int length =
+                        files.read(call, at.inode(), opened.handle(), offset, block.clear(), false);
+                if (length <= 0) {
+                    check.endChunk();
+                    return;
+                }
+                check.add(block.position(0).limit(length));
+                while (block.hasRemaining()) {
+                    to.write(block);
+                }
+                offset += length;
+                onCopied.accept(offset);
+            }
+        } finally {
+            files.release(call, at.inode(), opened.handle(), 0, false);
+        }
+    }
+
+    /**
+     * Stores a file, and makes its directories if need be. The file gets its name when all of it is
+     * durable, and replaces an older one.
+     *
+     * @param mode permission bits of the file
+     */
+    public void write(String path, int mode, FileFiller filler) throws IOException {
+        List<Name> components = components(path);
+        if (components.isEmpty()) {
+            throw new FsException(Errno.EISDIR, path + " is a directory");
+        }
+        InodeId parent = makeDirectories(components.subList(0, components.size() - 1), path);
+        Attributes older = lookup(parent, components.getLast());
+        if (older != null && older.isDirectory()) {
+            throw new FsException(Errno.EISDIR, path + " is a directory");
+        }
+        // A file without a name disappears if this process is killed.
+        Created created = files.createUnnamed(call, parent, mode, O_WRONLY);
+        InodeId inode = created.entry().attributes().inode();
+        long handle = created.opened().handle();
+        try {
+            filler.fill(inode, handle);
+            files.fsync(call, inode, handle, false);
+            name(inode, parent, components.getLast());
+        } finally {
+            files.release(call, inode, handle, 0, false);
+        }
+    }
+
+    /** Names an unnamed file, durably. Replaces an older file with this name. */
+    private void name(InodeId inode, InodeId parent, Name name) {
+        long tag =
+                new SplittableRandom(System.nanoTime() ^ ProcessHandle.current().pid()).nextLong();
+        Name temporary = Name.of(".put-" + HexFormat.of().toHexDigits(tag));
+        files.link(call, inode, parent, temporary);
+        try {
+            files.rename(call, parent, temporary, parent, name, 0);
+        } catch (FsException e) {
+            files.unlink(call, parent, temporary);
+            throw e;
+        }
+        // Without a handle: the user may lack the right to read the directory.
+        files.fsyncDirectory(call, parent, 0, false);
+    }
+
+    /** Leaves out blocks of zeros: the holes of a sparse file take no space in the volume. */
+    public void copy(ReadableByteChannel from, InodeId inode, long handle, LongConsumer onCopied)
+            throws IOException {
+        ByteBuffer block = ByteBuffer.allocateDirect(BLOCK_BYTES);
+        ByteBuffer zeros = ByteBuffer.allocateDirect(BLOCK_BYTES);
+        long offset = 0;
+        long written = 0;
+        boolean end = false;
+        while (!end) {
+            block.clear();
+            while (block.hasRemaining() && !end) {
+                end = from.read(block) < 0;
+            }
+            block.flip();
+            int length = block.remaining();
+            if (!block.equals(zeros.slice(0, length))) {
+                write(inode, handle, offset, block);
+                written = offset + length;
+            }
+            offset += length;
+            onCopied.accept(offset);
+        }
+        if (written < offset) {
+            write(inode, handle, offset - 1, zeros.slice(0, 1));
+        }
+    }
+
+    private void write(InodeId inode, long handle, long offset, ByteBuffer bytes) {
+        // A write is short at the end of a quota. The next one throws.
+        for (int done = 0; done < bytes.remaining(); ) {
+            ByteBuffer rest = bytes.slice(bytes.position() + done, bytes.remaining() - done);
+            done += files.write(call, inode, handle, offset + done, rest, O_WRONLY, false, false);
+        }
+    }
+
+    private InodeId makeDirectories(List<Name> components, String path) {
+        InodeId at = InodeId.ROOT;
+        for (Name name : components) {
+            Attributes next = lookup(at, name);
+            if (next == null) {
+                next = makeDirectory(at, name);
+            }
+            if (next.type() != FileType.DIRECTORY) {
+                throw new FsException(Errno.ENOTDIR, path + ": " + name + " is no directory");
+            }
+            at = next.inode();
+        }
+        return at;
+    }
+
+    private Attributes makeDirectory(InodeId parent, Name name) {
+        try {
+            return files.makeDirectory(call, parent, name, DIRECTORY_MODE).attributes();
+        } catch (FsException e) {
+            Attributes other = e.errno() == Errno.EEXIST ? lookup(parent, name) : null;
+            if (other == null) {
+                throw e;
+            }
+            return other;
+        }
+    }
+
+    private Attributes resolve(List<Name> components, String path) {
+        Attributes at = files.getAttributes(call, InodeId.ROOT).attributes();
+        for (Name name : components) {
+            Attributes next = at.isDirectory() ? lookup(at.inode(), name) : null;
+            if (next == null) {
+                throw new FsException(Errno.ENOENT, "no such file or directory: " + path);
+            }
+            at = next;
+        }
+        return at;
+    }
+
+    /** Null: the directory has no such entry. */
+    public @Nullable Attributes lookup(InodeId parent, Name name) {
+        try {
+            Entry entry = files.lookup(call, parent, name);
+            return entry.attributes();
+        } catch (FsException e) {
+            if (e.errno() == Errno.ENOENT) {
+                return null;
+            }
+            throw e;
+        }
+    }
+
+    /** The names in a path from the root. A leading slash makes no difference. */
+    public static List<Name> components(String path) {
+        if (path.indexOf(UNDECODED) >= 0) {
+            throw new FsException(Errno.EINVAL, "the path is not UTF-8; use a mount: " + path);
+        }
+        var names = new ArrayList<Name>();
+        for (String part : path.split("/")) {
+            if (part.equals("..")) {
+                throw new FsException(Errno.EINVAL, "no '..' in the path of a volume: " + path);
+            }
+            if (!part.isEmpty() && !part.equals(".")) {
+                Name name = Name.of(part);
+                FsException.require(
+                        name.length() <= Name.BYTES_MAX,
+                        Errno.ENAMETOOLONG,
+                        "a name has more than 255 bytes");
+                names.add(name);
+            }
+        }
+        return names;
+    }
+
+    /** Adds the path to a refusal: the file system knows only inodes. */
+    public static Exception naming(String path, FsException e) {
+        if (!EnumSet.of(Errno.EACCES, Errno.EPERM, Errno.EROFS, Errno.EDQUOT).contains(e.errno())) {
+            return e;
+        }
+        var named = new FileSystemException(path);
+        named.initCause(e);
+        return named;
+    }
+}

@@ -1,0 +1,32 @@
+package org.keelfs.cli.session;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import picocli.CommandLine.TypeConversionException;
+
+final class UnitOptionsTest {
+    @Test
+    void readsRatesAndTimes() {
+        assertEquals(200L << 20, new UnitOptions.Rate().convert("200M"));
+        assertEquals(200L << 20, new UnitOptions.Rate().convert("200MiB"));
+        assertEquals(1_500, new UnitOptions.Rate().convert("1500B"));
+        assertEquals(Duration.ofMinutes(90), new UnitOptions.Time().convert("90m"));
+        for (String wrong :
+                List.of("", "0", "M", "-1M", "1.5G", "1h", "99999999999", "64", "0M", "2T")) {
+            assertThrows(
+                    TypeConversionException.class,
+                    () -> new UnitOptions.Rate().convert(wrong),
+                    wrong);
+        }
+        for (String wrong : List.of("", "0m", "h", "12", "1w", "-1s", "3651d")) {
+            assertThrows(
+                    TypeConversionException.class,
+                    () -> new UnitOptions.Time().convert(wrong),
+                    wrong);
+        }
+    }
+}

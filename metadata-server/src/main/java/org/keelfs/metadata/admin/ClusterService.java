@@ -1,0 +1,300 @@
+package org.keelfs.metadata.admin;
+
+import java.util.List;
+import java.util.concurrent.Executor;
+import java.util.stream.Stream;
+import org.keelfs.base.Clock;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Futures;
+import org.keelfs.metadata.command.CreateVolumeCommand;
+import org.keelfs.metadata.heal.Healer;
+import org.keelfs.metadata.heal.SetHealingCommand;
+import org.keelfs.metadata.log.CallAnswers;
+import org.keelfs.metadata.log.MetadataGroup;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.nodes.NodeTable;
+import org.keelfs.metadata.people.Accounts;
+import org.keelfs.metadata.people.PeopleLists;
+import org.keelfs.metadata.service.Wire;
+import org.keelfs.metadata.session.Sessions;
+import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.model.SessionId;
+import org.keelfs.report.Units;
+import org.keelfs.rpc.RpcException;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.RpcPeer;
+import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcRoutes;
+import org.keelfs.rpc.RpcStatus;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.VolumeRow;
+import org.keelfs.security.tls.PeerIdentity;
+import org.keelfs.security.tls.Role;
+import org.keelfs.wire.proto.MetadataProto.DiagnoseReply;
+import org.keelfs.wire.proto.MetadataProto.DiagnoseRequest;
+import org.keelfs.wire.proto.MetadataProto.ExplainRequest;
+import org.keelfs.wire.proto.MetadataProto.HealReply;
+import org.keelfs.wire.proto.MetadataProto.HealRequest;
+import org.keelfs.wire.proto.MetadataProto.StatfsReply;
+import org.keelfs.wire.proto.MetadataProto.StatusRequest;
+import org.keelfs.wire.proto.MetadataProto.VolumeDetails;
+import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
+import org.keelfs.wire.proto.MetadataProto.VolumeRemoval;
+import org.keelfs.wire.proto.MetadataProto.VolumeReply;
+import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Calls about volumes and the state of the cluster. Confined to the service's executor. */
+public final class ClusterService {
+    private static final Logger LOG = LoggerFactory.getLogger(ClusterService.class);
+
+    private static final long DIAGNOSE_TIMEOUT_MS = 8_000;
+
+    /** Free inode numbers in statfs. The real limit is 2^63. */
+    private static final long INODES_FREE = 1L << 40;
+
+    private final MetadataLog log;
+    private final Executor executor;
+    private final Clock clock;
+    private final NodeTable nodes;
+    private final Healer healer;
+    private final ClusterStatus status;
+    private final MetadataGroup group;
+    private final Blockers blockers;
+    private final Sessions sessions;
+    private final long configuredRate;
+
+    /**
+     * @param configuredRate bytes per second that each node copies, until an administrator says
+     *     otherwise
+     */
+    public ClusterService(
+            ServiceContext context,
+            NodeTable nodes,
+            Healer healer,
+            ClusterStatus status,
+            MetadataGroup group,
+            Blockers blockers,
+            Sessions sessions,
+            long configuredRate) {
+        this.log = context.log();
+        this.executor = context.executor();
+        this.clock = context.clock();
+        this.nodes = nodes;
+        this.healer = healer;
+        this.status = status;
+        this.group = group;
+        this.blockers = blockers;
+        this.sessions = sessions;
+        this.configuredRate = configuredRate;
+        healer.setRate(
+                context.log().read(tables -> SetHealingCommand.inEffect(tables, configuredRate)));
+    }
+
+    /** Adds the calls that this service answers. */
+    public void addTo(RpcRoutes routes) {
+        routes.add(RpcMethod.VOLUME, VolumeRequest.parser(), this::volume);
+        routes.add(RpcMethod.HEAL, HealRequest.parser(), this::heal);
+        routes.add(RpcMethod.STATUS, StatusRequest.parser(), this::status);
+        routes.add(
+                RpcMethod.DIAGNOSE,
+                DiagnoseRequest.parser(),
+                (rpc, request) -> diagnose(rpc, new SessionId(request.getSession())));
+        routes.add(RpcMethod.EXPLAIN, ExplainRequest.parser(), blockers::explain);
+    }
+
+    private void status(RpcRequest rpc, StatusRequest request) {
+        var reply = status.read(rpc.role() == Role.ADMIN).toBuilder();
+        if (request.getRootHosts() && rpc.role() == Role.ADMIN) {
+            long nowMs = clock.wallNs() / 1_000_000;
+            reply.addAllRootHosts(
+                    log.read(
+                            tables ->
+                                    new PeopleLists(tables, nowMs).rootHosts(sessions.holders())));
+        }
+        reply.addAllVolumeRemovals(removals(rpc));
+        rpc.reply(reply.addAllMembers(group.status()).build());
+    }
+
+    /** A mount is reached over its own connection only. */
+    private void diagnose(RpcRequest rpc, SessionId mount) {
+        Session session = sessions.find(mount);
+        RpcPeer peer = session == null ? null : session.peer();
+        if (peer == null) {
+            rpc.fail(RpcStatus.UNREACHABLE, "the mount is not connected");
+            return;
+        }
+        CallAnswers.send(
+                rpc,
+                peer.call(
+                                RpcMethod.DIAGNOSE,
+                                DiagnoseRequest.getDefaultInstance(),
+                                DIAGNOSE_TIMEOUT_MS)
+                        .thenApply(
+                                reply -> {
+                                    try {
+                                        return reply.decode(DiagnoseReply.parser());
+                                    } finally {
+                                        reply.release();
+                                    }
+                                }));
+    }
+
+    private void volume(RpcRequest rpc, VolumeRequest request) {
+        switch (request.getRequestCase()) {
+            case CREATE -> createVolume(rpc, request.getCreate());
+            case INFO -> {
+                List<VolumeRow> found =
+                        volumes(rpc).stream()
+                                .filter(row -> row.name().equals(request.getInfo()))
+                                .toList();
+                rpc.reply(
+                        found.isEmpty()
+                                ? refusedVolume(
+                                        new FsException(
+                                                Errno.ENOENT,
+                                                "there is no volume '" + request.getInfo() + "'"))
+                                : volumeReply(found));
+            }
+            case LIST ->
+                    rpc.reply(
+                            volumeReply(volumes(rpc)).toBuilder()
+                                    .addAllRemovals(removals(rpc))
+                                    .build());
+            case DETAILS -> rpc.reply(details(rpc, request.getDetails()));
+            case REQUEST_NOT_SET ->
+                    rpc.reply(refusedVolume(new FsException(Errno.EINVAL, "nothing asked")));
+        }
+    }
+
+    /** The volumes that a caller may know of. The dashboard asks without a certificate. */
+    private List<VolumeRow> volumes(RpcRequest rpc) {
+        if (rpc.role() == Role.ADMIN) {
+            return log.read(tables -> tables.volumes());
+        }
+        PeerIdentity caller = rpc.peer().identity();
+        return log.read(
+                tables -> {
+                    var accounts = new Accounts(tables);
+                    return tables.volumes().stream()
+                            .flatMap(row -> Stream.ofNullable(accounts.visible(caller, row)))
+                            .toList();
+                });
+    }
+
+    /**
+     * The removals that a caller could have ordered. The monitor asks as an administrator without a
+     * certificate.
+     */
+    private List<VolumeRemoval> removals(RpcRequest rpc) {
+        return log.read(
+                tables -> {
+                    var accounts = new Accounts(tables);
+                    return tables.removedVolumes().all().stream()
+                            .filter(
+                                    row ->
+                                            rpc.role() == Role.ADMIN
+                                                    || accounts.mayRemove(
+                                                            rpc.peer().identity(), row.volume()))
+                            .map(
+                                    row ->
+                                            VolumeRemoval.newBuilder()
+                                                    .setVolume(Wire.encode(row.volume()))
+                                                    .setRemovedFiles(row.removedInodes())
+                                                    .build())
+                            .toList();
+                });
+    }
+
+    private VolumeReply details(RpcRequest rpc, int volume) {
+        if (rpc.role() != Role.ADMIN) {
+            throw new RpcException(RpcStatus.REFUSED, "only an administrator sees these details");
+        }
+        VolumeRow row = log.read(tables -> tables.volume(volume));
+        if (row == null) {
+            return refusedVolume(new FsException(Errno.ENOENT, "there is no volume " + volume));
+        }
+        VolumeDetails.Builder details =
+                log.read(tables -> DeviceLists.of(tables, row, blockers::lockHolders));
+        return VolumeReply.newBuilder()
+                .setDetails(details.addAllPackRuns(sessions.packRuns().in(volume)))
+                .build();
+    }
+
+    private static VolumeReply volumeReply(List<VolumeRow> rows) {
+        return VolumeReply.newBuilder()
+                .addAllVolumes(rows.stream().map(Wire::encode).toList())
+                .build();
+    }
+
+    private static VolumeReply refusedVolume(FsException e) {
+        return VolumeReply.newBuilder()
+                .setErrno(e.errno().number())
+                .setMessage(String.valueOf(e.getMessage()))
+                .build();
+    }
+
+    private void createVolume(RpcRequest rpc, VolumeInfo volume) {
+        if (rpc.role() != Role.ADMIN) {
+            throw new RpcException(RpcStatus.REFUSED, "only an administrator makes volumes");
+        }
+        var command =
+                new CreateVolumeCommand(
+                        volume.getName(),
+                        volume.getChunkBytes(),
+                        volume.getReplicas(),
+                        volume.getKeyring().toByteArray(),
+                        volume.getRootUid(),
+                        volume.getRootGid(),
+                        clock.wallNs());
+        var _ =
+                log.submitSynced(command)
+                        .whenCompleteAsync(
+                                (row, failure) -> {
+                                    if (failure == null) {
+                                        LOG.info("Volume '{}' is created", row.name());
+                                        rpc.reply(volumeReply(List.of(row)));
+                                    } else if (Futures.cause(failure) instanceof FsException e) {
+                                        rpc.reply(refusedVolume(e));
+                                    } else {
+                                        CallAnswers.fail(rpc, failure);
+                                    }
+                                },
+                                executor);
+    }
+
+    /** Pauses healing, or changes its speed. A restart of the server does not end this. */
+    private void heal(RpcRequest rpc, HealRequest request) {
+        CallAnswers.send(
+                rpc,
+                log.submitSynced(SetHealingCommand.of(request, configuredRate))
+                        .thenApplyAsync(
+                                rate -> {
+                                    LOG.info(
+                                            "The rate limit of healing is {}/s per node",
+                                            Units.bytes(rate));
+                                    healer.setRate(rate);
+                                    return HealReply.getDefaultInstance();
+                                },
+                                executor));
+    }
+
+    /** Space for a user of the volume: bytes of files, of which free ones can really be placed. */
+    public void statfs(RpcRequest rpc, int volume) {
+        VolumeRow row = log.read(tables -> tables.volume(volume));
+        int replicas = row == null ? 1 : row.replicas();
+        long free = nodes.placeableBytes(replicas, clock.nanoTime());
+        long inodes = log.read(tables -> tables.counter(Counter.LIVE_INODES));
+        rpc.reply(
+                StatfsReply.newBuilder()
+                        .setTotalBytes(nodes.usedBytes() / replicas + free)
+                        .setFreeBytes(free)
+                        .setInodes(inodes + INODES_FREE)
+                        .setInodesFree(INODES_FREE)
+                        .setIncomplete(!nodes.haveAllReported())
+                        .build());
+    }
+}

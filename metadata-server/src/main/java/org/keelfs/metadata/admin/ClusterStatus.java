@@ -1,0 +1,292 @@
+package org.keelfs.metadata.admin;
+
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.keelfs.base.Clock;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.lease.LeaseTable;
+import org.keelfs.metadata.heal.Healer;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.nodes.NodeReport;
+import org.keelfs.metadata.nodes.NodeTable;
+import org.keelfs.metadata.nodes.ReplicaCensus;
+import org.keelfs.metadata.quota.QuotaLists;
+import org.keelfs.metadata.service.ServerDisk;
+import org.keelfs.metadata.session.MountActivity;
+import org.keelfs.metadata.session.Sessions;
+import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.metadata.snapshot.SnapshotSummaries;
+import org.keelfs.model.NodeId;
+import org.keelfs.model.SectorRun;
+import org.keelfs.namespace.Restores;
+import org.keelfs.report.SessionReport;
+import org.keelfs.rpc.RpcPeer;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.NodeRow;
+import org.keelfs.schema.PackTotals;
+import org.keelfs.schema.VolumeRow;
+import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.proto.MetadataProto.MountStatus;
+import org.keelfs.wire.proto.MetadataProto.NodeState;
+import org.keelfs.wire.proto.MetadataProto.NodeStatus;
+import org.keelfs.wire.proto.MetadataProto.PackCounts;
+import org.keelfs.wire.proto.MetadataProto.ShortChunks;
+import org.keelfs.wire.proto.MetadataProto.StatusReply;
+import org.keelfs.wire.proto.SnapshotProto.SnapshotCounts;
+
+/**
+ * Puts the state of the cluster into one message: for administrators, the dashboard and the alerts.
+ * Confined to the service's executor.
+ */
+public final class ClusterStatus {
+    private final MetadataLog log;
+    private final Clock clock;
+    private final NodeTable nodes;
+    private final LeaseTable leases;
+    private final ReplicaCensus census;
+    private final Healer healer;
+    private final Sessions sessions;
+    private final ServerDisk disk;
+
+    public ClusterStatus(
+            MetadataLog log,
+            Clock clock,
+            NodeTable nodes,
+            LeaseTable leases,
+            ReplicaCensus census,
+            Healer healer,
+            Sessions sessions,
+            ServerDisk disk) {
+        this.log = log;
+        this.clock = clock;
+        this.nodes = nodes;
+        this.leases = leases;
+        this.census = census;
+        this.healer = healer;
+        this.sessions = sessions;
+        this.disk = disk;
+    }
+
+    /**
+     * The state now.
+     *
+     * @param withMounts also what happens on each mount, with paths of files: for administrators
+     */
+    StatusReply read(boolean withMounts) {
+        StatusReply.Builder reply =
+                StatusReply.newBuilder()
+                        .setSessions(leases.sessionCount())
+                        .setLeases(leases.leaseCount())
+                        .setMetadataTotalBytes(disk.totalBytes())
+                        .setMetadataFreeBytes(disk.freeBytes())
+                        .setHealingChunks(healer.movingChunks())
+                        .setHealedChunks(healer.progress().chunks())
+                        .setHealedBytes(healer.progress().bytes())
+                        .setHealingNeeds(healer.needs())
+                        .setHealingMs(healer.progress().ms(clock.nanoTime()))
+                        .setHealingPaused(healer.bytesPerSecond() == 0)
+                        .setHealingBytesPerSecond(healer.bytesPerSecond())
+                        .setNonVotingChunks(census.nonVotingChunks())
+                        .setLostSectors(healer.lostRanges().sectorCount())
+                        .setCounted(census.isComplete());
+        var shortOfReplicas = census.shortOfReplicas();
+        // The census may name chunks that are deleted by now. A part must not exceed the whole.
+        long shortCount = shortOfReplicas.values().stream().mapToLong(Long::longValue).sum();
+        log.read(
+                tables ->
+                        reply.setInodes(tables.counter(Counter.LIVE_INODES))
+                                .setRestored(Restores.isPending(tables))
+                                .setFormat((int) tables.counter(Counter.FORMAT))
+                                .setMissingChunks(
+                                        tables.missingAfter(0, MessageLimits.GARBAGE_COUNTED_MAX)
+                                                .size())
+                                .setChunks(
+                                        Math.max(tables.counter(Counter.LIVE_CHUNKS), shortCount))
+                                .setGarbageChunks(
+                                        tables.garbageAfter(0, MessageLimits.GARBAGE_COUNTED_MAX)
+                                                .size()));
+        long now = clock.nanoTime();
+        shortOfReplicas.forEach(
+                (how, chunks) ->
+                        reply.addShortChunks(
+                                ShortChunks.newBuilder()
+                                        .setLeft(how.left())
+                                        .setOf(how.of())
+                                        .setChunks(chunks)));
+        Set<NodeId> leaving = healer.leaving();
+        reply.setSharedRackChunks(census.crowded().racks())
+                .setSharedHostChunks(census.crowded().hosts());
+        nodes.all().stream()
+                .filter(node -> !node.row().gone())
+                .map(node -> node(node, now, leaving))
+                .forEach(reply::addNodes);
+        reply.setPacks(packs());
+        reply.setSnapshots(
+                log.<SnapshotCounts>read(tables -> SnapshotSummaries.counts(tables, withMounts)));
+        addCutOffMounts(reply, withMounts);
+        addSpace(reply, withMounts, now);
+        if (!withMounts) {
+            return reply.build();
+        }
+        reply.addAllOperations(
+                MountActivity.together(sessions.all().stream().map(Session::activity).toList()));
+        reply.addAllFullQuotas(log.read(QuotaLists::nearlyFull));
+        addMounts(reply, now);
+        return reply.build();
+    }
+
+    private void addMounts(StatusReply.Builder reply, long now) {
+        var bytes = new AtomicInteger();
+        sessions.all().stream()
+                .map(session -> mount(session, now))
+                .sorted(
+                        Comparator.comparing(SessionReport::isNotable)
+                                .thenComparingLong(ClusterStatus::traffic)
+                                .reversed())
+                .limit(MessageLimits.MOUNTS_SHOWN_MAX)
+                .takeWhile(
+                        mount ->
+                                bytes.addAndGet(mount.getSerializedSize())
+                                        <= MessageLimits.MOUNTS_SHOWN_BYTES_MAX)
+                .forEach(reply::addMounts);
+    }
+
+    /** A mount without a connection may be dead, so its last report does not count. */
+    private void addCutOffMounts(StatusReply.Builder reply, boolean withNames) {
+        Map<Integer, NodeStatus.Builder> byNumber = new HashMap<>();
+        reply.getNodesBuilderList().forEach(node -> byNumber.put(node.getNode(), node));
+        for (Session session : sessions.all()) {
+            for (int number : session.activity().unreachableNodes()) {
+                NodeStatus.Builder node = byNumber.get(number);
+                if (node != null && session.peer() != null && !leases.isSuspended(session.id())) {
+                    node.setCutOffMounts(node.getCutOffMounts() + 1)
+                            .setCutOffMount(
+                                    withNames
+                                            ? "%.80s".formatted(session.activity().location())
+                                            : "");
+                }
+            }
+        }
+    }
+
+    /**
+     * Tries to place a chunk for each number of replicas. The free space is that of the volume with
+     * the most replicas. A volume with too few nodes is another problem than a full disk, so it
+     * does not count for the space.
+     */
+    private void addSpace(StatusReply.Builder reply, boolean withNames, long nowNs) {
+        var volumes = new TreeMap<Integer, String>();
+        log.read(tables -> tables.volumes())
+                .forEach(row -> volumes.putIfAbsent(row.replicas(), row.name()));
+        long free = reply.getNodesList().stream().mapToLong(NodeStatus::getFreeBytes).sum();
+        for (var volume : volumes.entrySet()) {
+            int replicas = volume.getKey();
+            try {
+                var _ = nodes.choose(replicas, 0, nowNs);
+                free = replicas * nodes.placeableBytes(replicas, nowNs);
+            } catch (FsException e) {
+                free = e.errno() == Errno.ENOSPC ? 0 : free;
+                String name = withNames ? "volume " + volume.getValue() : "a volume";
+                reply.setUnwritable(
+                        "no new file can be written in %s: %s".formatted(name, e.getMessage()));
+            }
+        }
+        reply.setUsedBytes(nodes.usedBytes()).setFreeBytes(free);
+    }
+
+    private NodeState state(NodeRow row, long nowNs, Set<NodeId> leaving) {
+        if (row.draining()) {
+            return NodeState.DRAINING;
+        }
+        if (row.maintainedUntilMs() > clock.wallNs() / 1_000_000) {
+            return NodeState.MAINTENANCE;
+        }
+        if (nodes.isAlive(row.id(), nowNs)) {
+            return nodes.answers(row.id(), nowNs) ? NodeState.UP : NodeState.UNREACHABLE;
+        }
+        return leaving.contains(row.id()) ? NodeState.HEALING_AWAY : NodeState.SILENT;
+    }
+
+    private NodeStatus node(NodeTable.Node node, long nowNs, Set<NodeId> leaving) {
+        NodeRow row = node.row();
+        NodeReport report = node.report();
+        boolean alive = nodes.isAlive(row.id(), nowNs);
+        long maintainedMs = row.maintainedUntilMs() - clock.wallNs() / 1_000_000;
+        return NodeStatus.newBuilder()
+                .setLastScrubMs(report.lastScrubMs())
+                .setDamagedSectors(report.damagedSectors())
+                .setRepairedSectors(report.repairedSectors())
+                .setDiskErrors(report.diskErrors())
+                .setLastErrorMs(report.lastErrorMs())
+                .setDiskFailing(report.diskFailing())
+                .setDiskStalledMs(node.diskStalledMs())
+                // A node that has just ended misses writes from now on.
+                .setCatchingUp(
+                        nodes.answers(row.id(), nowNs)
+                                ? nodes.isCatchingUp(node, nowNs)
+                                : nodes.isHeard(row.id(), nowNs))
+                .setUnrepairedChunks(node.unrepairedChunks())
+                .setUnreachable(alive && node.isUnreachable())
+                .setNode(row.id().value())
+                .setName(row.name())
+                .setHost(row.host())
+                .setPort(row.port())
+                .setRack(row.rack())
+                .setHostname(row.hostname())
+                .setAlive(alive)
+                .setTotalBytes(report.totalBytes())
+                .setFreeBytes(report.freeBytes())
+                .setChunks(report.chunks())
+                .setBytesPerSecond(alive ? node.bytesPerSecond() : 0)
+                .setSyncP99Us(node.recentSyncs().quantileNs(0.99) / 1_000)
+                .setClockAheadMs(node.clock().aheadMs())
+                .setCertificateUntilMs(report.certificateUntilMs())
+                .setSilentMs(nodes.silentMs(row.id(), nowNs))
+                .setState(state(row, nowNs, leaving))
+                .setMaintenanceMs(Math.max(0, maintainedMs))
+                .build();
+    }
+
+    private MountStatus mount(Session session, long nowNs) {
+        VolumeRow volume = log.read(tables -> tables.volume(session.volume()));
+        RpcPeer peer = session.peer();
+        return session.activity()
+                .status()
+                .setSession(session.id().value())
+                .setSuspended(leases.isSuspended(session.id()))
+                .setRecallMs(leases.recalledNs(session.id(), nowNs) / 1_000_000)
+                .setVolume(volume == null ? "" : volume.name())
+                .setAddress(peer == null ? "" : String.valueOf(peer.address()))
+                .setSilentMs(leases.silentNs(session.id(), nowNs) / 1_000_000)
+                .build();
+    }
+
+    private static long traffic(MountStatus mount) {
+        return mount.getOperationsList().stream()
+                .mapToLong(each -> each.getBytesPerSecond() + (long) each.getPerSecond())
+                .sum();
+    }
+
+    private PackCounts packs() {
+        PackTotals totals = log.read(tables -> tables.packs().totals());
+        long incomplete = census.packs().incomplete();
+        long unreadable = census.packs().unreadable();
+        // The census may name packs that are deleted by now. A part must not exceed the whole.
+        return PackCounts.newBuilder()
+                .setPacks(Math.max(totals.packs(), incomplete))
+                .setDegraded(incomplete - unreadable)
+                .setUnreadable(unreadable)
+                .setCrowded(census.packs().crowded())
+                .setDataBytes(totals.dataSectors() * SectorRun.SECTOR_BYTES)
+                .setReplicaBytes(totals.replicaSectors() * SectorRun.SECTOR_BYTES)
+                .setStoredBytes(totals.storedSectors() * SectorRun.SECTOR_BYTES)
+                .setDedupSavedBytes(totals.dedupSectors() * SectorRun.SECTOR_BYTES)
+                .setLz4SavedBytes(totals.lz4Sectors() * SectorRun.SECTOR_BYTES)
+                .build();
+    }
+}

@@ -1,0 +1,56 @@
+package org.keelfs.metadata.log;
+
+import com.google.protobuf.MessageLite;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Futures;
+import org.keelfs.base.ThrottledLog;
+import org.keelfs.rpc.RpcException;
+import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcStatus;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Answers calls, or ends them with an error. */
+public final class CallAnswers {
+    private static final Logger LOG = LoggerFactory.getLogger(CallAnswers.class);
+
+    /** Limited: a caller that meets the same bug again and again must not fill the log. */
+    private static final ThrottledLog LIMITED = new ThrottledLog(LOG::error);
+
+    private CallAnswers() {}
+
+    /** Answers the call when the reply is there, or with the error. */
+    public static void send(RpcRequest request, CompletableFuture<? extends MessageLite> reply) {
+        var _ =
+                reply.whenComplete(
+                        (message, failure) -> {
+                            if (failure == null) {
+                                request.reply(message);
+                            } else {
+                                fail(request, failure);
+                            }
+                        });
+    }
+
+    /** Ends the call with an error. Unexpected failures are logged. */
+    public static void fail(RpcRequest request, Throwable failure) {
+        switch (Futures.cause(failure)) {
+            case RpcException e -> request.fail(e.status(), String.valueOf(e.getMessage()));
+            case FsException e ->
+                    request.fail(RpcStatus.REFUSED, e.errno() + ": " + e.getMessage());
+            // A call may still run when the term ends. An error in the log would cause an alert.
+            case LocalLog.StoreIsClosed e ->
+                    request.fail(RpcStatus.UNREACHABLE, String.valueOf(e.getMessage()));
+            case Throwable e -> {
+                String who = request.callerName();
+                String more = LIMITED.admit(List.of(who, request.method()));
+                if (more != null) {
+                    LOG.error("{} of {} failed{}", request.method(), who, more, e);
+                }
+                request.fail(RpcStatus.FAILED, "failure in the metadata server, see its log");
+            }
+        }
+    }
+}

@@ -1,0 +1,181 @@
+package org.keelfs.metadata.quota;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.keelfs.access.SessionPermissions;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Futures;
+import org.keelfs.metadata.log.CallAnswers;
+import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.service.SessionGate;
+import org.keelfs.metadata.service.SessionService;
+import org.keelfs.metadata.session.Sessions;
+import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.model.Attributes;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.SessionRights;
+import org.keelfs.model.VolumeRole;
+import org.keelfs.namespace.Modes;
+import org.keelfs.namespace.QuotaSearch;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.RpcPeer;
+import org.keelfs.rpc.RpcReply;
+import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcRoutes;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.QuotaAccount;
+import org.keelfs.schema.QuotaUse;
+import org.keelfs.schema.Tables;
+import org.keelfs.wire.QuotaCodec;
+import org.keelfs.wire.proto.QuotaProto.QuotaNoticeRequest;
+import org.keelfs.wire.proto.QuotaProto.QuotaTurnReply;
+import org.keelfs.wire.proto.QuotaProto.QuotaTurnRequest;
+import org.keelfs.wire.proto.QuotaProto.RoomReply;
+import org.keelfs.wire.proto.QuotaProto.RoomRequest;
+import org.keelfs.wire.proto.QuotaProto.SetQuotaReply;
+import org.keelfs.wire.proto.QuotaProto.SetQuotaRequest;
+
+/**
+ * Tells mounts what is left of their quotas, and lets administrators set quotas. Confined to the
+ * service's executor.
+ */
+public record QuotaService(
+        ServiceContext context,
+        SessionGate gate,
+        SessionService sessionService,
+        Sessions sessions) {
+    /**
+     * Time for a mount to send what it has added. A silent mount hears of the quota with its next
+     * renewal.
+     */
+    private static final long NOTICE_TIMEOUT_MS = 4_000;
+
+    /** Adds the calls that this service answers. */
+    public void addTo(RpcRoutes routes) {
+        routes.add(RpcMethod.ROOM, RoomRequest.parser(), this::room);
+        routes.add(RpcMethod.SET_QUOTA, SetQuotaRequest.parser(), this::set);
+        var turns = new QuotaTurns();
+        routes.add(
+                RpcMethod.QUOTA_TURN,
+                QuotaTurnRequest.parser(),
+                (rpc, request) -> turn(rpc, request, turns));
+    }
+
+    private void turn(RpcRequest rpc, QuotaTurnRequest request, QuotaTurns turns) {
+        Session session = sessionService.require(rpc, request.getSession());
+        // A reader adds nothing, and must not hold up the writers.
+        boolean granted =
+                session.rights().role() == VolumeRole.READER
+                        || turns.onRequest(session.volume(), request, context.clock().nanoTime());
+        rpc.reply(QuotaTurnReply.newBuilder().setGranted(granted).build());
+    }
+
+    private void room(RpcRequest rpc, RoomRequest request) {
+        Session session = sessionService.require(rpc, request.getSession());
+        var id = new InodeId(request.getInode());
+        boolean reaches =
+                !gate.allowed(session, List.of(id), SessionPermissions.Use.STAT).isEmpty();
+        rpc.reply(
+                context.log()
+                        .<RoomReply>read(
+                                tables ->
+                                        reaches && tables.inode(id) instanceof InodeRow row
+                                                ? room(tables, session, row, request)
+                                                : RoomReply.newBuilder()
+                                                        .setErrno(Errno.ESTALE.number())
+                                                        .build()));
+    }
+
+    private static RoomReply room(
+            Tables tables, Session session, InodeRow row, RoomRequest request) {
+        SessionRights rights = session.rights();
+        Attributes inode = row.attributes();
+        boolean otherUser =
+                request.hasUid()
+                        && request.getUid() != inode.uid()
+                        && !rights.hasUid(request.getUid());
+        boolean otherGroup =
+                request.hasGid()
+                        && request.getGid() != inode.gid()
+                        && !rights.hasGid(request.getGid());
+        if (rights.isLimited() && (otherUser || otherGroup)) {
+            return RoomReply.newBuilder().setErrno(Errno.EPERM.number()).build();
+        }
+        int volume = session.volume();
+        var search = new QuotaSearch(tables, volume, QuotaSearch.DEPTH_MAX - 1);
+        List<QuotaUse> found = new ArrayList<>(search.above(row.id()));
+        if (request.hasUid()) {
+            found.addAll(search.of(QuotaAccount.ofUser(volume, request.getUid())));
+        }
+        if (request.hasGid()) {
+            found.addAll(search.of(QuotaAccount.ofGroup(volume, request.getGid())));
+        }
+        var reply =
+                RoomReply.newBuilder()
+                        .setHasQuotas(!found.isEmpty() || tables.usage().hasQuotas(volume));
+        found.forEach(use -> reply.addQuotas(QuotaCodec.encode(use)));
+        if (row.isDirectory()
+                && SessionPermissions.allows(tables, rights, row, SessionPermissions.Use.READ)) {
+            reply.setBelow(
+                    QuotaCodec.encode(
+                            tables.usage()
+                                    .sum(QuotaAccount.ofDirectory(volume, row.id()))
+                                    .capped()));
+        }
+        if (row.isDirectory() && (inode.mode() & Modes.SETGID) != 0) {
+            reply.setInheritedGid(inode.gid());
+        }
+        return reply.build();
+    }
+
+    /**
+     * A new quota is recorded twice. The second record has the usage with all that mounts had
+     * accepted before they heard of it.
+     */
+    private void set(RpcRequest rpc, SetQuotaRequest request) {
+        var command = new SetQuotaCommand(request);
+        var _ =
+                context.log()
+                        .submitSynced(command)
+                        .thenComposeAsync(this::tellMounts, context.executor())
+                        .thenComposeAsync(
+                                _ ->
+                                        request.getRemove()
+                                                ? CompletableFuture.completedFuture(0)
+                                                : context.log().submitSynced(command),
+                                context.executor())
+                        .whenComplete(
+                                (_, failure) -> {
+                                    if (failure == null) {
+                                        rpc.reply(SetQuotaReply.getDefaultInstance());
+                                    } else if (Futures.cause(failure) instanceof FsException e) {
+                                        rpc.reply(
+                                                SetQuotaReply.newBuilder()
+                                                        .setErrno(e.errno().number())
+                                                        .setMessage(String.valueOf(e.getMessage()))
+                                                        .build());
+                                    } else {
+                                        CallAnswers.fail(rpc, failure);
+                                    }
+                                });
+    }
+
+    private CompletableFuture<Void> tellMounts(int volume) {
+        List<CompletableFuture<?>> told = new ArrayList<>();
+        for (Session session : sessions.all()) {
+            RpcPeer peer = session.peer();
+            if (peer != null && session.volume() == volume) {
+                told.add(
+                        peer.call(
+                                        RpcMethod.QUOTA_NOTICE,
+                                        QuotaNoticeRequest.getDefaultInstance(),
+                                        NOTICE_TIMEOUT_MS)
+                                .thenAccept(RpcReply::release)
+                                .exceptionally(_ -> null));
+            }
+        }
+        return CompletableFuture.allOf(told.toArray(CompletableFuture<?>[]::new));
+    }
+}

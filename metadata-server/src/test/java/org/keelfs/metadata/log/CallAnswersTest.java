@@ -1,0 +1,40 @@
+package org.keelfs.metadata.log;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import java.io.IOException;
+import java.lang.reflect.Proxy;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.metadata.store.StoreBudget;
+import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcStatus;
+
+final class CallAnswersTest {
+    @Test
+    void aCallThatMeetsTheClosedLogIsNoFailureOfTheServer(@TempDir Path directory)
+            throws IOException {
+        LocalLog log =
+                LocalLog.open(directory, StoreBudget.SMALL, Thread.ofPlatform().factory(), _ -> {});
+        log.close();
+        var closed =
+                assertThrows(
+                        IllegalStateException.class, () -> log.read(tables -> tables.volumes()));
+        List<Object> answers = new ArrayList<>();
+        var request =
+                (RpcRequest)
+                        Proxy.newProxyInstance(
+                                getClass().getClassLoader(),
+                                new Class<?>[] {RpcRequest.class},
+                                (_, method, arguments) -> {
+                                    assertEquals("fail", method.getName());
+                                    return answers.add(arguments[0]);
+                                });
+        CallAnswers.fail(request, closed);
+        assertEquals(List.of(RpcStatus.UNREACHABLE), answers);
+    }
+}
