@@ -13,9 +13,8 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.keelfs.rpc.RpcCaller;
-import org.keelfs.rpc.RpcMethod;
-import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcTransport;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.pki.PemFile;
 import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.proto.MetadataProto.RenewCertificateReply;
@@ -105,14 +104,8 @@ public final class CertificateKeeper implements AutoCloseable {
                             .setCertificate(ByteString.copyFrom(certificate))
                             .build();
             try {
-                RpcReply raw =
-                        server.call(RpcMethod.RENEW_CERTIFICATE, body, CALL_TIMEOUT_MS).get();
-                RenewCertificateReply reply;
-                try {
-                    reply = raw.decode(RenewCertificateReply.parser());
-                } finally {
-                    raw.release();
-                }
+                RenewCertificateReply reply =
+                        server.call(Rpcs.RENEW_CERTIFICATE, body, CALL_TIMEOUT_MS).get();
                 if (!reply.getRefused().isEmpty()) {
                     throw new IOException(reply.getRefused());
                 }

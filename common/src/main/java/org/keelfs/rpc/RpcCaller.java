@@ -1,8 +1,10 @@
 package org.keelfs.rpc;
 
+import com.google.protobuf.Message;
 import com.google.protobuf.MessageLite;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import java.util.function.Consumer;
 import org.keelfs.buffer.PayloadBuffer;
 
@@ -15,7 +17,7 @@ public interface RpcCaller {
      * RpcReply} that the caller releases; its failure is an {@link RpcException}. Cancelling the
      * future cancels the call at the peer.
      *
-     * @param body of the type that {@link RpcMethod} names
+     * @param body of the type that {@link Rpcs} names
      * @param payload sent behind the body, one piece after another, without a copy; the call takes
      *     over one count of each, also when it fails
      * @param timeoutMs from now, and anew from each progress of the connection; the peer learns it
@@ -43,5 +45,33 @@ public interface RpcCaller {
     /** The same without payload. */
     default CompletableFuture<RpcReply> call(RpcMethod method, MessageLite body, long timeoutMs) {
         return call(method, body, List.of(), timeoutMs);
+    }
+
+    /**
+     * Sends a call without payload, and decodes its reply on an event loop. Never blocks. The cause
+     * of a failure is an {@link RpcException}.
+     *
+     * @param timeoutMs the time without progress after which the call fails with DEADLINE
+     */
+    default <Q extends Message, R extends Message> CompletableFuture<R> call(
+            Rpc<Q, R> rpc, Q request, long timeoutMs) {
+        return call(rpc.method(), request, timeoutMs).thenApply(reply -> reply.take(rpc));
+    }
+
+    /**
+     * Sends a call without payload once, and waits for its reply.
+     *
+     * @throws RpcException if the call fails
+     */
+    default <Q extends Message, R extends Message> R callAndWait(
+            Rpc<Q, R> rpc, Q request, long timeoutMs) throws InterruptedException {
+        try {
+            return call(rpc.method(), request, timeoutMs).get().take(rpc);
+        } catch (ExecutionException e) {
+            if (e.getCause() instanceof RpcException failure) {
+                throw failure;
+            }
+            throw new IllegalStateException(e);
+        }
     }
 }

@@ -1,5 +1,6 @@
 package org.keelfs.rpc;
 
+import com.google.protobuf.Message;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
 import java.io.IOException;
@@ -31,6 +32,18 @@ public record RpcReply(ByteBuffer body, PayloadBuffer payload, boolean checked) 
             return parser.parseFrom(body.duplicate());
         } catch (IOException e) {
             throw new RpcException(RpcStatus.FAILED, "garbled reply body: " + e.getMessage());
+        }
+    }
+
+    /**
+     * Decodes the body as the reply of this call, and releases the payload. Throws FAILED when the
+     * bytes are garbled.
+     */
+    public <R extends Message> R take(Rpc<?, R> rpc) {
+        try {
+            return decode(rpc.replyParser());
+        } finally {
+            release();
         }
     }
 

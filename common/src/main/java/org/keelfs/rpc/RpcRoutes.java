@@ -1,6 +1,6 @@
 package org.keelfs.rpc;
 
-import com.google.protobuf.MessageLite;
+import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
 import java.util.EnumMap;
 import java.util.Map;
@@ -14,8 +14,9 @@ public final class RpcRoutes {
             new EnumMap<>(RpcMethod.class);
 
     /** Adds the only handler of a method. */
-    public <M extends MessageLite> void add(
-            RpcMethod method, Parser<M> parser, BiConsumer<RpcRequest, M> handler) {
+    public <M extends Message> void add(Rpc<M, ?> type, BiConsumer<RpcRequest, M> handler) {
+        RpcMethod method = type.method();
+        Parser<M> parser = type.requestParser();
         Invariant.check(!routes.containsKey(method), "two handlers of one method");
         routes.put(
                 method,

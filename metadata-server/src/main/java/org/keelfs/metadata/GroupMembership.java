@@ -1,7 +1,6 @@
 package org.keelfs.metadata;
 
-import com.google.protobuf.MessageLite;
-import com.google.protobuf.Parser;
+import com.google.protobuf.Message;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -10,7 +9,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -23,11 +21,11 @@ import org.keelfs.metadata.raft.RaftMember;
 import org.keelfs.metadata.store.RocksStore;
 import org.keelfs.rpc.LeaderFinder;
 import org.keelfs.rpc.MemberList;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
-import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.RevocationRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.security.tls.TlsIdentity;
@@ -201,8 +199,7 @@ final class GroupMembership implements AutoCloseable {
                         .setMember(setup.self())
                         .setId(id)
                         .setGroup(member == null ? "" : member.group().toString());
-        AddMemberReply reply =
-                call(leader, RpcMethod.ADD_MEMBER, request.build(), AddMemberReply.parser());
+        AddMemberReply reply = call(leader, Rpcs.ADD_MEMBER, request.build());
         if (!reply.getRefused().isEmpty()) {
             limited.say(
                     reply.getRefused(),
@@ -245,11 +242,7 @@ final class GroupMembership implements AutoCloseable {
     /** Raft does not always tell a removed member: the leader just stops talking to it. */
     private boolean isLeftOut(RpcCaller leader, RaftMember raft) {
         FindLeaderReply view =
-                call(
-                        leader,
-                        RpcMethod.FIND_LEADER,
-                        FindLeaderRequest.getDefaultInstance(),
-                        FindLeaderReply.parser());
+                call(leader, Rpcs.FIND_LEADER, FindLeaderRequest.getDefaultInstance());
         return view.getIncarnation() != 0
                 && view.getGroup().equals(raft.group())
                 && !view.getMembersList().contains(setup.self());
@@ -266,23 +259,13 @@ final class GroupMembership implements AutoCloseable {
         }
     }
 
-    private static <M extends MessageLite> M call(
-            RpcCaller leader, RpcMethod method, MessageLite request, Parser<M> parser) {
-        RpcReply reply;
+    private static <Q extends Message, R extends Message> R call(
+            RpcCaller leader, Rpc<Q, R> method, Q request) {
         try {
-            reply = leader.call(method, request, CALL_MS).get();
-        } catch (ExecutionException e) {
-            throw e.getCause() instanceof RpcException cause
-                    ? cause
-                    : new RpcException(RpcStatus.FAILED, e.toString());
+            return leader.callAndWait(method, request, CALL_MS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new RpcException(RpcStatus.CANCELLED, "the server stops");
-        }
-        try {
-            return reply.decode(parser);
-        } finally {
-            reply.release();
         }
     }
 

@@ -1,10 +1,7 @@
 package org.keelfs.node;
 
-import com.google.protobuf.MessageLite;
-import com.google.protobuf.Parser;
 import java.io.IOException;
 import java.util.List;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -16,14 +13,10 @@ import org.keelfs.node.store.StoreFailedException;
 import org.keelfs.process.DaemonProcess;
 import org.keelfs.rpc.LeaderFinder;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
-import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.NonVotingCodec;
-import org.keelfs.wire.proto.MetadataProto.ChunkReportReply;
 import org.keelfs.wire.proto.MetadataProto.ChunkReportRequest;
-import org.keelfs.wire.proto.MetadataProto.HeartbeatReply;
-import org.keelfs.wire.proto.MetadataProto.RegisterNodeReply;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -179,7 +172,7 @@ final class MetadataLink implements AutoCloseable {
 
     private void register() throws InterruptedException, IOException {
         var request = kept.show(reports.registration()).build();
-        var reply = call(RpcMethod.REGISTER_NODE, request, RegisterNodeReply.parser());
+        var reply = server.callAndWait(Rpcs.REGISTER_NODE, request, CALL_TIMEOUT_MS);
         if (!reply.getRefused().isEmpty()) {
             onRefused(reply.getRefused(), reply.getBusy());
             return;
@@ -231,7 +224,7 @@ final class MetadataLink implements AutoCloseable {
         var dropped = drops.dropped();
         var request =
                 reports.heartbeat().setNode(node).addAllDropped(dropped).setRevokedMs(revokedMs);
-        var reply = call(RpcMethod.HEARTBEAT, request.build(), HeartbeatReply.parser());
+        var reply = server.callAndWait(Rpcs.HEARTBEAT, request.build(), CALL_TIMEOUT_MS);
         if (!reply.getRefused().isEmpty()) {
             end(Errno.EBUSY, reply.getRefused());
             return;
@@ -260,30 +253,12 @@ final class MetadataLink implements AutoCloseable {
         boolean last = chunks.size() < REPORT_CHUNKS;
         var request =
                 ChunkReportRequest.newBuilder().setNode(node).addAllChunks(chunks).setLast(last);
-        var reply = call(RpcMethod.CHUNK_REPORT, request.build(), ChunkReportReply.parser());
+        var reply = server.callAndWait(Rpcs.CHUNK_REPORT, request.build(), CALL_TIMEOUT_MS);
         drops.onDrops(reply.getDropsList());
         dropping |= reply.getDropsCount() >= MANY_DROPS;
         reportFrom = last ? 0 : chunks.getLast() + 1;
         if (last) {
             reportDueNs = System.nanoTime() + REPORT_INTERVAL_NS;
-        }
-    }
-
-    private <M extends MessageLite> M call(RpcMethod method, MessageLite body, Parser<M> parser)
-            throws InterruptedException {
-        RpcReply reply;
-        try {
-            reply = server.call(method, body, CALL_TIMEOUT_MS).get();
-        } catch (ExecutionException e) {
-            if (e.getCause() instanceof RpcException failed) {
-                throw failed;
-            }
-            throw new IllegalStateException(e.getCause());
-        }
-        try {
-            return reply.decode(parser);
-        } finally {
-            reply.release();
         }
     }
 

@@ -15,6 +15,7 @@ import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.session.AdminConnection;
 import org.keelfs.cli.session.AdminOptions;
 import org.keelfs.cli.session.UnitOptions;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.AuditProto.AuditReadReply;
 import org.keelfs.wire.proto.AuditProto.AuditReadRequest;
 import org.keelfs.wire.proto.AuditProto.AuditVerifyReply;
@@ -88,7 +89,7 @@ public final class AuditLogCommand {
             Function<? super AuditLine, String> format =
                     json ? JsonOutput.lines() : (AuditLine line) -> text(line);
             try (var server = admin.connect()) {
-                AuditReadReply reply = server.readAudit(request.build());
+                AuditReadReply reply = server.call(Rpcs.AUDIT_READ, request.build());
                 if (!json) {
                     System.out.println(
                             COLUMNS.formatted(
@@ -105,7 +106,9 @@ public final class AuditLogCommand {
                     for (int i = 0; reply.getEnd() && i < FOLLOW_PAUSES; i++) {
                         AdminConnection.pause();
                     }
-                    reply = server.readAudit(request.setCursor(reply.getCursor()).build());
+                    reply =
+                            server.call(
+                                    Rpcs.AUDIT_READ, request.setCursor(reply.getCursor()).build());
                 }
             }
         }
@@ -157,7 +160,7 @@ public final class AuditLogCommand {
             try (var server = admin.connect()) {
                 AuditVerifyReply reply;
                 do {
-                    reply = server.verifyAudit(request.build());
+                    reply = server.call(Rpcs.AUDIT_VERIFY, request.build());
                     reply.getFindingsList()
                             .forEach(finding -> System.out.println(Printable.of(finding)));
                     findings += reply.getFindingsCount();

@@ -7,7 +7,9 @@ import org.keelfs.base.Endpoints;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.session.AdminConnection;
 import org.keelfs.cli.session.AdminOptions;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.MetadataProto.DashboardReply;
+import org.keelfs.wire.proto.MetadataProto.DashboardRequest;
 import org.keelfs.wire.proto.MetadataProto.MemberStatus;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -32,7 +34,8 @@ public final class DashboardCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         try (var server = admin.connect()) {
-            DashboardReply reply = server.dashboard();
+            DashboardReply reply =
+                    server.call(Rpcs.DASHBOARD, DashboardRequest.getDefaultInstance());
             String address = Endpoints.of(server.host(), reply.getPort());
             if (!metrics) {
                 System.out.println("https://" + address + "/login?token=" + reply.getToken());

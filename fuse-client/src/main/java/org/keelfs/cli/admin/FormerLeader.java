@@ -8,9 +8,8 @@ import java.util.concurrent.CompletableFuture;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.rpc.RpcConfig;
-import org.keelfs.rpc.RpcMethod;
-import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcTransport;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
@@ -36,10 +35,10 @@ final class FormerLeader {
                         transport
                                 .connect(each.getHost(), each.getPort(), Role.METADATA, 1)
                                 .call(
-                                        RpcMethod.FIND_LEADER,
+                                        Rpcs.FIND_LEADER,
                                         FindLeaderRequest.getDefaultInstance(),
                                         ANSWER_MS)
-                                .thenApply(FormerLeader::leaderIn)
+                                .thenApply(FindLeaderReply::getLeader)
                                 .exceptionally(_ -> ""));
             }
             for (CompletableFuture<String> answer : answers) {
@@ -51,14 +50,6 @@ final class FormerLeader {
                                     .formatted(leader));
                 }
             }
-        }
-    }
-
-    private static String leaderIn(RpcReply reply) {
-        try {
-            return reply.decode(FindLeaderReply.parser()).getLeader();
-        } finally {
-            reply.release();
         }
     }
 }

@@ -12,6 +12,7 @@ import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.TerminalLine;
 import org.keelfs.cli.session.AdminConnection;
 import org.keelfs.cli.session.AdminOptions;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.MetadataProto.FsckFinding;
 import org.keelfs.wire.proto.MetadataProto.FsckReply;
 import org.keelfs.wire.proto.MetadataProto.FsckRequest;
@@ -92,14 +93,14 @@ public final class FsckCommand implements Callable<Integer> {
         var findings = new ArrayList<FindingLine>();
         var line = new TerminalLine();
         try (var server = admin.connect()) {
-            FsckReply reply = server.fsck(request.build());
+            FsckReply reply = server.call(Rpcs.FSCK, request.build());
             while (true) {
                 line.show("");
                 if (reply.getBeginAgain()) {
                     System.err.println("the metadata server has changed: the check begins again");
                     findings.removeIf(each -> !each.repaired());
                     found = 0;
-                    reply = server.fsck(request.clearRun().clearAfter().build());
+                    reply = server.call(Rpcs.FSCK, request.clearRun().clearAfter().build());
                 }
                 found += reply.getFindingsCount();
                 for (FsckFinding each : reply.getFindingsList()) {
@@ -120,7 +121,9 @@ public final class FsckCommand implements Callable<Integer> {
                 }
                 line.show(reply.getRows(), reply.getRowsMax(), reply.getDoing());
                 AdminConnection.pause();
-                reply = server.fsck(request.setRun(reply.getRun()).setAfter(found).build());
+                reply =
+                        server.call(
+                                Rpcs.FSCK, request.setRun(reply.getRun()).setAfter(found).build());
             }
             if (!reply.getFailed().isEmpty()) {
                 throw new CliException(ExitCode.FAILURE, reply.getFailed());

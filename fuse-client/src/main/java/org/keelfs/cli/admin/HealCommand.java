@@ -8,6 +8,7 @@ import org.keelfs.cli.session.AdminOptions;
 import org.keelfs.cli.session.UnitOptions;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.Units;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.MetadataProto.HealRequest;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -46,7 +47,7 @@ public final class HealCommand implements Callable<Integer> {
 
     private static int set(AdminOptions admin, HealRequest.Builder request) throws Exception {
         try (var server = admin.connect()) {
-            server.heal(request.build());
+            server.call(Rpcs.HEAL, request.build());
         }
         return ExitCode.OK;
     }

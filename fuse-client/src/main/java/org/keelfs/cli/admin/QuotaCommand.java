@@ -13,6 +13,7 @@ import org.keelfs.cli.session.AdminOptions;
 import org.keelfs.cli.session.UnitOptions;
 import org.keelfs.report.QuotaReport;
 import org.keelfs.report.Units;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.QuotaProto.SetQuotaRequest;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -119,7 +120,7 @@ public final class QuotaCommand {
             SetQuotaRequest request =
                     target.request().setSize(size).setFiles(files == null ? 0 : files).build();
             try (var server = admin.connect()) {
-                server.setQuota(request);
+                server.callOrThrow(Rpcs.SET_QUOTA, request);
             }
             return ExitCode.OK;
         }
@@ -134,7 +135,7 @@ public final class QuotaCommand {
         public Integer call() throws Exception {
             SetQuotaRequest request = target.request().setRemove(true).build();
             try (var server = admin.connect()) {
-                server.setQuota(request);
+                server.callOrThrow(Rpcs.SET_QUOTA, request);
             }
             return ExitCode.OK;
         }

@@ -22,6 +22,7 @@ import org.keelfs.client.mount.MountConfig;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.crypto.OneTimeSecret;
 import org.keelfs.join.JoinToken;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.proto.MetadataProto.InviteRequest;
@@ -165,7 +166,8 @@ final class ClusterInvite implements Callable<Integer> {
                 System.err.println("the token carries no password: " + e.getMessage());
             }
         }
-        List<MetadataMember> members = server.invite(request.build()).getMembersList();
+        List<MetadataMember> members =
+                server.callOrThrow(Rpcs.INVITE, request.build()).getMembersList();
         if (members.size() == 1 && server.view().getGroup().isEmpty()) {
             // A single server may listen on all addresses.
             members =

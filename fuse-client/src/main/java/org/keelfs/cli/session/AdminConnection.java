@@ -1,12 +1,10 @@
 package org.keelfs.cli.session;
 
 import com.google.protobuf.ByteString;
-import com.google.protobuf.MessageLite;
-import com.google.protobuf.Parser;
+import com.google.protobuf.Message;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.ExecutionException;
 import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -18,20 +16,16 @@ import org.keelfs.crypto.OneTimeSecret;
 import org.keelfs.report.PeopleReport;
 import org.keelfs.report.QuotaReport;
 import org.keelfs.rpc.LeaderFinder;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
-import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.RpcTransport;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.MessageLimits;
-import org.keelfs.wire.proto.AuditProto.AuditReadReply;
-import org.keelfs.wire.proto.AuditProto.AuditReadRequest;
-import org.keelfs.wire.proto.AuditProto.AuditVerifyReply;
-import org.keelfs.wire.proto.AuditProto.AuditVerifyRequest;
-import org.keelfs.wire.proto.KeysProto.ChangeKeysReply;
 import org.keelfs.wire.proto.KeysProto.ChangeKeysRequest;
 import org.keelfs.wire.proto.KeysProto.ReadKeysReply;
 import org.keelfs.wire.proto.KeysProto.ReadKeysRequest;
@@ -41,25 +35,14 @@ import org.keelfs.wire.proto.MetadataProto.CertificateStatus;
 import org.keelfs.wire.proto.MetadataProto.CertificatesReply;
 import org.keelfs.wire.proto.MetadataProto.CertificatesRequest;
 import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
-import org.keelfs.wire.proto.MetadataProto.DashboardReply;
-import org.keelfs.wire.proto.MetadataProto.DashboardRequest;
-import org.keelfs.wire.proto.MetadataProto.DiagnoseReply;
 import org.keelfs.wire.proto.MetadataProto.DiagnoseRequest;
 import org.keelfs.wire.proto.MetadataProto.EvictSessionReply;
 import org.keelfs.wire.proto.MetadataProto.EvictSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
-import org.keelfs.wire.proto.MetadataProto.FsckReply;
-import org.keelfs.wire.proto.MetadataProto.FsckRequest;
-import org.keelfs.wire.proto.MetadataProto.HealReply;
-import org.keelfs.wire.proto.MetadataProto.HealRequest;
-import org.keelfs.wire.proto.MetadataProto.InviteReply;
-import org.keelfs.wire.proto.MetadataProto.InviteRequest;
 import org.keelfs.wire.proto.MetadataProto.NodeReply;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
-import org.keelfs.wire.proto.MetadataProto.RemoveMemberReply;
 import org.keelfs.wire.proto.MetadataProto.RemoveMemberRequest;
 import org.keelfs.wire.proto.MetadataProto.RemoveNodeRequest;
-import org.keelfs.wire.proto.MetadataProto.RevokeReply;
 import org.keelfs.wire.proto.MetadataProto.RevokeRequest;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 import org.keelfs.wire.proto.MetadataProto.StatusRequest;
@@ -68,18 +51,13 @@ import org.keelfs.wire.proto.MetadataProto.VolumeReply;
 import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
 import org.keelfs.wire.proto.PeopleProto.ChangePeopleReply;
 import org.keelfs.wire.proto.PeopleProto.ChangePeopleRequest;
-import org.keelfs.wire.proto.PeopleProto.ListPeopleReply;
 import org.keelfs.wire.proto.PeopleProto.WhoAmIReply;
 import org.keelfs.wire.proto.PeopleProto.WhoAmIRequest;
-import org.keelfs.wire.proto.QuotaProto.ListQuotasReply;
-import org.keelfs.wire.proto.QuotaProto.SetQuotaReply;
-import org.keelfs.wire.proto.QuotaProto.SetQuotaRequest;
 import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsReply;
 import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsRequest;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotReply;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotRequest;
 import org.keelfs.wire.proto.VolumesProto.VolumeChangeReply;
-import org.keelfs.wire.proto.VolumesProto.VolumePasswdRequest;
 import org.keelfs.wire.proto.VolumesProto.VolumeRemoveRequest;
 
 /** Calls of an administrator to the leading metadata server, one at a time. */
@@ -130,10 +108,7 @@ public final class AdminConnection implements AutoCloseable {
     }
 
     public StatusReply status() throws InterruptedException {
-        return call(
-                RpcMethod.STATUS,
-                StatusRequest.newBuilder().setRootHosts(true).build(),
-                StatusReply.parser());
+        return call(Rpcs.STATUS, StatusRequest.newBuilder().setRootHosts(true).build());
     }
 
     /** The first count of the chunks ends some time after the server's start: waits for that. */
@@ -148,7 +123,7 @@ public final class AdminConnection implements AutoCloseable {
 
     /** Throws if the answer is an error. */
     public VolumeReply volume(VolumeRequest request) throws InterruptedException {
-        VolumeReply reply = call(RpcMethod.VOLUME, request, VolumeReply.parser());
+        VolumeReply reply = call(Rpcs.VOLUME, request);
         if (request.hasCreate() && reply.getErrno() == Errno.EEXIST.number()) {
             // The old leader may have created it. The keyring is random, so it identifies the call.
             VolumeInfo wanted = request.getCreate();
@@ -158,16 +133,7 @@ public final class AdminConnection implements AutoCloseable {
                 return found;
             }
         }
-        check(reply.getErrno(), reply.getMessage());
-        return reply;
-    }
-
-    /** Returns when the new keyring is durable. Throws if the answer is an error. */
-    public VolumeChangeReply replaceKeyring(VolumePasswdRequest request)
-            throws InterruptedException {
-        var reply = call(RpcMethod.VOLUME_PASSWD, request, VolumeChangeReply.parser());
-        check(reply.getErrno(), reply.getMessage());
-        return reply;
+        return Rpcs.VOLUME.orThrow(reply);
     }
 
     /**
@@ -175,9 +141,9 @@ public final class AdminConnection implements AutoCloseable {
      * done.
      */
     public VolumeChangeReply removeVolume(VolumeRemoveRequest request) throws InterruptedException {
-        var reply = call(RpcMethod.VOLUME_REMOVE, request, VolumeChangeReply.parser());
+        var reply = call(Rpcs.VOLUME_REMOVE, request);
         if (reply.getErrno() != Errno.ENOENT.number()) {
-            check(reply.getErrno(), reply.getMessage());
+            var _ = Rpcs.VOLUME_REMOVE.orThrow(reply);
         }
         return reply;
     }
@@ -192,7 +158,7 @@ public final class AdminConnection implements AutoCloseable {
                                                 ? node.getName().equals(request.getNode())
                                                 : node.getNode() == request.getId())
                         .toList();
-        var reply = call(RpcMethod.REMOVE_NODE, request, COUNT_TIMEOUT_MS, NodeReply.parser());
+        var reply = call(Rpcs.REMOVE_NODE, request, COUNT_TIMEOUT_MS);
         if (reply.getErrno() == Errno.ENOENT.number() && named.size() == 1) {
             // The old leader has removed the node, and its answer was lost.
             NodeStatus node = named.getFirst();
@@ -202,15 +168,13 @@ public final class AdminConnection implements AutoCloseable {
                     .setChunks(node.getChunks())
                     .build();
         }
-        check(reply.getErrno(), reply.getMessage());
-        return reply;
+        return Rpcs.REMOVE_NODE.orThrow(reply);
     }
 
     /** The server counts the node's chunks before it answers. */
     public NodeReply changeNode(ChangeNodeRequest request) throws InterruptedException {
-        var reply = call(RpcMethod.CHANGE_NODE, request, COUNT_TIMEOUT_MS, NodeReply.parser());
-        check(reply.getErrno(), reply.getMessage());
-        return reply;
+        var reply = call(Rpcs.CHANGE_NODE, request, COUNT_TIMEOUT_MS);
+        return Rpcs.CHANGE_NODE.orThrow(reply);
     }
 
     /** The leader's last answer to FIND_LEADER; without a leader, that of any server. */
@@ -221,11 +185,6 @@ public final class AdminConnection implements AutoCloseable {
     /** Host of the metadata server that answered last. */
     public String host() {
         return server.host();
-    }
-
-    public DashboardReply dashboard() throws InterruptedException {
-        var request = DashboardRequest.getDefaultInstance();
-        return call(RpcMethod.DASHBOARD, request, DashboardReply.parser());
     }
 
     /**
@@ -247,32 +206,18 @@ public final class AdminConnection implements AutoCloseable {
 
     private static byte[] diagnose(RpcClient from, long session) throws InterruptedException {
         var request = DiagnoseRequest.newBuilder().setSession(session).build();
-        return call(from, RpcMethod.DIAGNOSE, request, CALL_TIMEOUT_MS, DiagnoseReply.parser())
-                .getZip()
-                .toByteArray();
-    }
-
-    public void heal(HealRequest request) throws InterruptedException {
-        call(RpcMethod.HEAL, request, HealReply.parser());
+        return from.callAndWait(Rpcs.DIAGNOSE, request, CALL_TIMEOUT_MS).getZip().toByteArray();
     }
 
     public EvictSessionReply evictSession(long session) throws InterruptedException {
         return call(
-                RpcMethod.EVICT_SESSION,
-                EvictSessionRequest.newBuilder().setSession(session).build(),
-                EvictSessionReply.parser());
-    }
-
-    public InviteReply invite(InviteRequest request) throws InterruptedException {
-        var reply = call(RpcMethod.INVITE, request, InviteReply.parser());
-        check(reply.getErrno(), reply.getMessage());
-        return reply;
+                Rpcs.EVICT_SESSION, EvictSessionRequest.newBuilder().setSession(session).build());
     }
 
     public void revoke(String name, boolean force) throws InterruptedException {
         var request = RevokeRequest.newBuilder().setName(name).setForce(force).build();
-        var reply = call(RpcMethod.REVOKE, request, RevokeReply.parser());
-        check(reply.getErrno(), reply.getMessage());
+        var reply = call(Rpcs.REVOKE, request);
+        var _ = Rpcs.REVOKE.orThrow(reply);
     }
 
     /** Changes users, groups, roles or hosts. Throws if the answer is an error. */
@@ -283,8 +228,8 @@ public final class AdminConnection implements AutoCloseable {
             throw new FsException(Errno.EINVAL, "this name is too long");
         }
         request.setRequestId(ByteString.copyFrom(OneTimeSecret.random().bytes()));
-        var reply = call(RpcMethod.CHANGE_PEOPLE, request.build(), ChangePeopleReply.parser());
-        check(reply.getErrno(), reply.getMessage());
+        var reply = call(Rpcs.CHANGE_PEOPLE, request.build());
+        var _ = Rpcs.CHANGE_PEOPLE.orThrow(reply);
         if (reply.getEndedSessions() > 0) {
             System.err.printf(
                     "%s lost a right and ended; unsent changes are lost%n",
@@ -298,7 +243,7 @@ public final class AdminConnection implements AutoCloseable {
         return new PeopleReport(
                 request -> {
                     try {
-                        return call(RpcMethod.LIST_PEOPLE, request, ListPeopleReply.parser());
+                        return call(Rpcs.LIST_PEOPLE, request);
                     } catch (InterruptedException e) {
                         Thread.currentThread().interrupt();
                         throw new FsException(Errno.EINTR, "interrupted", e);
@@ -306,16 +251,11 @@ public final class AdminConnection implements AutoCloseable {
                 });
     }
 
-    public void setQuota(SetQuotaRequest request) throws InterruptedException {
-        var reply = call(RpcMethod.SET_QUOTA, request, SetQuotaReply.parser());
-        check(reply.getErrno(), reply.getMessage());
-    }
-
     public List<QuotaReport> quotas() {
         return QuotaReport.all(
                 request -> {
                     try {
-                        return call(RpcMethod.LIST_QUOTAS, request, ListQuotasReply.parser());
+                        return call(Rpcs.LIST_QUOTAS, request);
                     } catch (InterruptedException e) {
                         Thread.currentThread().interrupt();
                         throw new FsException(Errno.EINTR, "interrupted", e);
@@ -324,21 +264,18 @@ public final class AdminConnection implements AutoCloseable {
     }
 
     public WhoAmIReply whoAmI() throws InterruptedException {
-        return call(RpcMethod.WHO_AM_I, WhoAmIRequest.getDefaultInstance(), WhoAmIReply.parser());
+        return call(Rpcs.WHO_AM_I, WhoAmIRequest.getDefaultInstance());
     }
 
     /** The caller's slot and the members of a private volume. The reply may be an error. */
     public ReadKeysReply readKeys(String volume) throws InterruptedException {
-        return call(
-                RpcMethod.READ_KEYS,
-                ReadKeysRequest.newBuilder().setVolume(volume).build(),
-                ReadKeysReply.parser());
+        return call(Rpcs.READ_KEYS, ReadKeysRequest.newBuilder().setVolume(volume).build());
     }
 
     /** Throws if the answer is an error. */
     public void changeKeys(ChangeKeysRequest.Builder request) throws InterruptedException {
-        var reply = call(RpcMethod.CHANGE_KEYS, request.build(), ChangeKeysReply.parser());
-        check(reply.getErrno(), reply.getMessage());
+        var reply = call(Rpcs.CHANGE_KEYS, request.build());
+        var _ = Rpcs.CHANGE_KEYS.orThrow(reply);
     }
 
     /** All certificates that the server knows, by name. */
@@ -348,7 +285,7 @@ public final class AdminConnection implements AutoCloseable {
         do {
             String after = all.isEmpty() ? "" : all.getLast().getName();
             var request = CertificatesRequest.newBuilder().setAfter(after).build();
-            page = call(RpcMethod.CERTIFICATES, request, CertificatesReply.parser());
+            page = call(Rpcs.CERTIFICATES, request);
             all.addAll(page.getCertificatesList());
         } while (page.getCertificatesCount() > 0);
         return all;
@@ -360,36 +297,16 @@ public final class AdminConnection implements AutoCloseable {
      */
     public void removeMember(String name) throws InterruptedException {
         var request = RemoveMemberRequest.newBuilder().setName(name).build();
-        var reply = call(RpcMethod.REMOVE_MEMBER, request, RemoveMemberReply.parser());
+        var reply = call(Rpcs.REMOVE_MEMBER, request);
         if (reply.getErrno() != Errno.ENOENT.number()) {
-            check(reply.getErrno(), reply.getMessage());
+            var _ = Rpcs.REMOVE_MEMBER.orThrow(reply);
         }
     }
 
     /** The next piece of a backup. The first one waits for a checkpoint of the database. */
     public BackupReply backup(long offset) throws InterruptedException {
         var request = BackupRequest.newBuilder().setOffset(offset).build();
-        return call(RpcMethod.BACKUP, request, COUNT_TIMEOUT_MS, BackupReply.parser());
-    }
-
-    public AuditReadReply readAudit(AuditReadRequest request) throws InterruptedException {
-        return call(RpcMethod.AUDIT_READ, request, AuditReadReply.parser());
-    }
-
-    public AuditVerifyReply verifyAudit(AuditVerifyRequest request) throws InterruptedException {
-        return call(RpcMethod.AUDIT_VERIFY, request, AuditVerifyReply.parser());
-    }
-
-    /** Begins a check, or asks how far it is. */
-    public FsckReply fsck(FsckRequest request) throws InterruptedException {
-        return call(RpcMethod.FSCK, request, FsckReply.parser());
-    }
-
-    private static void check(int number, String message) {
-        if (number != 0) {
-            Errno errno = Errno.of(number);
-            throw new FsException(errno, message.isEmpty() ? errno.name() : message);
-        }
+        return call(Rpcs.BACKUP, request, COUNT_TIMEOUT_MS);
     }
 
     /** Waits until the server answers. Throws the last failure when the time is over. */
@@ -429,22 +346,31 @@ public final class AdminConnection implements AutoCloseable {
         java.util.concurrent.TimeUnit.MILLISECONDS.sleep(RETRY_MS);
     }
 
-    private <M extends MessageLite> M call(RpcMethod method, MessageLite body, Parser<M> parser)
+    /** Makes a call, and repeats it after a failover. The reply may be a refusal. */
+    public <Q extends Message, R extends Message> R call(Rpc<Q, R> rpc, Q request)
             throws InterruptedException {
-        return call(method, body, CALL_TIMEOUT_MS, parser);
+        return call(rpc, request, CALL_TIMEOUT_MS);
+    }
+
+    /**
+     * Makes a call, and repeats it after a failover. Throws a refusal as an {@link FsException}.
+     */
+    public <Q extends Message, R extends Message> R callOrThrow(Rpc<Q, R> rpc, Q request)
+            throws InterruptedException {
+        return rpc.orThrow(call(rpc, request));
     }
 
     /** Repeats the call after a failover. So a second execution of a call must do no harm. */
-    private <M extends MessageLite> M call(
-            RpcMethod method, MessageLite body, long timeoutMs, Parser<M> parser)
+    private <Q extends Message, R extends Message> R call(Rpc<Q, R> method, Q body, long timeoutMs)
             throws InterruptedException {
         // A snapshot waits for the suspension of a silent mount.
-        long busyMs = method == RpcMethod.SNAPSHOT ? Deadlines.ATTEMPT_MAX_MS : CALL_TIMEOUT_MS;
+        long busyMs =
+                method.method() == RpcMethod.SNAPSHOT ? Deadlines.ATTEMPT_MAX_MS : CALL_TIMEOUT_MS;
         long busyUntilNs = System.nanoTime() + busyMs * 1_000_000;
         int broken = 0;
         while (true) {
             try {
-                return call(server, method, body, timeoutMs, parser);
+                return server.callAndWait(method, body, timeoutMs);
             } catch (RpcException e) {
                 if (e.status() == RpcStatus.UNREACHABLE && broken < repeatsMax()) {
                     broken++;
@@ -464,25 +390,6 @@ public final class AdminConnection implements AutoCloseable {
         return view.getGroup().isEmpty() ? Math.min(1, view.getMembersCount()) : REPEATS_MAX;
     }
 
-    private static <M extends MessageLite> M call(
-            RpcClient to, RpcMethod method, MessageLite body, long timeoutMs, Parser<M> parser)
-            throws InterruptedException {
-        RpcReply reply;
-        try {
-            reply = to.call(method, body, timeoutMs).get();
-        } catch (ExecutionException e) {
-            if (e.getCause() instanceof RpcException failure) {
-                throw failure;
-            }
-            throw new IllegalStateException(e);
-        }
-        try {
-            return reply.decode(parser);
-        } finally {
-            reply.release();
-        }
-    }
-
     @Override
     public void close() {
         transport.close();
@@ -499,10 +406,8 @@ public final class AdminConnection implements AutoCloseable {
     /** Creates or deletes a snapshot, or sets the schedule. Throws if the answer is an error. */
     public SnapshotReply changeSnapshots(SnapshotRequest.Builder request)
             throws InterruptedException {
-        var reply =
-                call(RpcMethod.SNAPSHOT, request.build(), COUNT_TIMEOUT_MS, SnapshotReply.parser());
-        check(reply.getErrno(), reply.getMessage());
-        return reply;
+        var reply = call(Rpcs.SNAPSHOT, request.build(), COUNT_TIMEOUT_MS);
+        return Rpcs.SNAPSHOT.orThrow(reply);
     }
 
     /**
@@ -510,13 +415,7 @@ public final class AdminConnection implements AutoCloseable {
      */
     public ListSnapshotsReply snapshots(String volume, boolean space) throws InterruptedException {
         var request = ListSnapshotsRequest.newBuilder().setVolume(volume).setSpace(space).build();
-        var reply =
-                call(
-                        RpcMethod.LIST_SNAPSHOTS,
-                        request,
-                        space ? COUNT_TIMEOUT_MS : CALL_TIMEOUT_MS,
-                        ListSnapshotsReply.parser());
-        check(reply.getErrno(), reply.getMessage());
-        return reply;
+        var reply = call(Rpcs.LIST_SNAPSHOTS, request, space ? COUNT_TIMEOUT_MS : CALL_TIMEOUT_MS);
+        return Rpcs.LIST_SNAPSHOTS.orThrow(reply);
     }
 }

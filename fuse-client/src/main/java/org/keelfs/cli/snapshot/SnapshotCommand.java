@@ -1,13 +1,11 @@
 package org.keelfs.cli.snapshot;
 
-import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.concurrent.Callable;
-import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.output.CliException;
@@ -16,10 +14,10 @@ import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
 import org.keelfs.cli.session.VolumeConnection;
 import org.keelfs.cli.session.VolumeSession;
+import org.keelfs.client.mount.VolumeSnapshots;
 import org.keelfs.report.Units;
 import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsReply;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotReply;
-import org.keelfs.wire.proto.SnapshotProto.SnapshotRequest;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -40,8 +38,6 @@ import picocli.CommandLine.Parameters;
 public final class SnapshotCommand {
     /** The limit of a name in a request. */
     private static final int NAME_BYTES_MAX = 255;
-
-    private static final int CALL_BYTES = 16;
 
     /**
      * A snapshot in the output.
@@ -110,22 +106,12 @@ public final class SnapshotCommand {
         @Override
         public Integer call() throws Exception {
             requireShort(name);
-            // A repetition after a failover finds the snapshot of the first attempt by this value.
-            var call = new byte[CALL_BYTES];
-            ThreadLocalRandom.current().nextBytes(call);
             SnapshotReply reply;
             try (var to = connect(options)) {
                 reply =
                         to.server()
                                 .changeSnapshots(
-                                        SnapshotRequest.newBuilder()
-                                                .setVolume(to.volume())
-                                                .setCreate(
-                                                        SnapshotRequest.Create.newBuilder()
-                                                                .setName(name)
-                                                                .setCall(
-                                                                        ByteString.copyFrom(
-                                                                                call))));
+                                        VolumeSnapshots.creation(name).setVolume(to.volume()));
             }
             warn(reply);
             if (json) {
@@ -195,7 +181,6 @@ public final class SnapshotCommand {
         @Override
         public Integer call() throws Exception {
             try (var to = connect(options)) {
-                // The number keeps a repetition from deleting a new snapshot of the same name.
                 SnapshotValue found =
                         to.server().snapshots(to.volume(), false).getSnapshotsList().stream()
                                 .filter(each -> !each.getDeleting() && each.getName().equals(name))
@@ -209,12 +194,7 @@ public final class SnapshotCommand {
                 var _ =
                         to.server()
                                 .changeSnapshots(
-                                        SnapshotRequest.newBuilder()
-                                                .setVolume(to.volume())
-                                                .setDelete(
-                                                        SnapshotRequest.Delete.newBuilder()
-                                                                .setName(name)
-                                                                .setNumber(found.getNumber())));
+                                        VolumeSnapshots.deletion(found).setVolume(to.volume()));
             }
             return ExitCode.OK;
         }

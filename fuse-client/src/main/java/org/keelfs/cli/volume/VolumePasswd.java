@@ -18,6 +18,7 @@ import org.keelfs.crypto.Keyring;
 import org.keelfs.crypto.MasterKey;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
 import org.keelfs.wire.proto.VolumesProto.VolumeChangeReply;
 import org.keelfs.wire.proto.VolumesProto.VolumePasswdRequest;
@@ -139,7 +140,7 @@ final class VolumePasswd implements Callable<Integer> {
                         .setOldKeyring(volume.getKeyring())
                         .setNewKeyring(keyring);
         try {
-            tellInvitations(server.replaceKeyring(request.build()));
+            tellInvitations(server.callOrThrow(Rpcs.VOLUME_PASSWD, request.build()));
         } catch (RpcException e) {
             if (e.status() == RpcStatus.REFUSED) {
                 throw e;

@@ -9,9 +9,8 @@ import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileLock;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.MetadataProto.Blocker;
-import org.keelfs.wire.proto.MetadataProto.ExplainReply;
 import org.keelfs.wire.proto.MetadataProto.ExplainRequest;
 
 /**
@@ -95,13 +94,12 @@ final class DeviceLock implements AutoCloseable {
     static List<Blocker> holders(BlockParts parts, InodeId inode) {
         return parts.session()
                 .call(
-                        RpcMethod.EXPLAIN,
+                        Rpcs.EXPLAIN,
                         id ->
                                 ExplainRequest.newBuilder()
                                         .setSession(id)
                                         .setLocked(inode.value())
-                                        .build(),
-                        ExplainReply.parser())
+                                        .build())
                 .getBlockersList();
     }
 

@@ -14,7 +14,7 @@ import org.keelfs.client.meta.RestartedServer;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.lease.LeaseVerdict;
 import org.keelfs.model.InodeId;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesReply;
 import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesRequest;
@@ -99,8 +99,7 @@ final class LeaseReclaim {
                             .setInode(lease.inode.value())
                             .setWrite(lease.mode == LeaseMode.WRITE));
         }
-        ReclaimLeasesReply reply =
-                server.ask(RpcMethod.RECLAIM_LEASES, request.build(), ReclaimLeasesReply.parser());
+        ReclaimLeasesReply reply = server.ask(Rpcs.RECLAIM_LEASES, request.build());
         if (reply != null && reply.getGenerationsCount() != leases.size()) {
             throw new FsException(Errno.EIO, "the metadata server did not answer for each lease");
         }

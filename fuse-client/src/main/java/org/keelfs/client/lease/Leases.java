@@ -12,7 +12,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeaseReply;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeaseRequest;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeasesReply;
@@ -210,14 +210,13 @@ public final class Leases {
             }
             AcquireLeaseReply answer =
                     session.call(
-                            RpcMethod.ACQUIRE_LEASE,
+                            Rpcs.ACQUIRE_LEASE,
                             id ->
                                     AcquireLeaseRequest.newBuilder()
                                             .setSession(id)
                                             .setInode(inode.value())
                                             .setMode(WireModes.toWire(needed.get()))
                                             .build(),
-                            AcquireLeaseReply.parser(),
                             reply -> onAcquired(reply, needed.get(), learn, use));
             if (answer.getErrno() != 0) {
                 throw new FsException(Errno.of(answer.getErrno()), inode + ": no lease");
@@ -264,9 +263,8 @@ public final class Leases {
         try {
             var _ =
                     session.call(
-                            RpcMethod.ACQUIRE_LEASES,
+                            Rpcs.ACQUIRE_LEASES,
                             id -> request.setSession(id).build(),
-                            AcquireLeasesReply.parser(),
                             reply -> onGrants(reply, learn));
         } finally {
             asked.forEach(Leases::endAcquiring);

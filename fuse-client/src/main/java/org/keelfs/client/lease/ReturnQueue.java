@@ -11,11 +11,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.keelfs.base.FsException;
 import org.keelfs.client.meta.MetadataSession;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseReply;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseRequest;
-import org.keelfs.wire.proto.MetadataProto.ReturnLeasesReply;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeasesRequest;
 
 /**
@@ -145,17 +144,15 @@ final class ReturnQueue {
             Return one = leases.getFirst();
             return List.of(
                     session.call(
-                            RpcMethod.RETURN_LEASE,
+                            Rpcs.RETURN_LEASE,
                             id -> one.request.toBuilder().setSession(id).build(),
-                            ReturnLeaseReply.parser(),
                             one.onArrival));
         }
         var request = ReturnLeasesRequest.newBuilder();
         leases.forEach(each -> request.addReturns(each.request));
         return session.call(
-                        RpcMethod.RETURN_LEASES,
+                        Rpcs.RETURN_LEASES,
                         id -> request.setSession(id).build(),
-                        ReturnLeasesReply.parser(),
                         reply -> {
                             for (int i = 0; i < leases.size(); i++) {
                                 leases.get(i).onArrival.accept(reply.getReturns(i));

@@ -16,7 +16,7 @@ import org.keelfs.lock.LockKind;
 import org.keelfs.lock.LockOp;
 import org.keelfs.lock.RangeLock;
 import org.keelfs.model.InodeId;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.LockCodec;
 import org.keelfs.wire.proto.MetadataProto.LockReply;
 import org.keelfs.wire.proto.MetadataProto.LockRequest;
@@ -147,7 +147,7 @@ final class LockCalls {
                         .setSequence(sent.sequence)
                         .setInode(inode.value());
         LockCodec.encode(sent.op, request);
-        return session.callWithin(sessionId, RpcMethod.LOCK, request.build(), LockReply.parser());
+        return session.callWithin(sessionId, Rpcs.LOCK, request.build());
     }
 
     /** Applies the server's answer to the state of this mount. */
@@ -187,7 +187,7 @@ final class LockCalls {
                         .setInode(s.inode.value())
                         .setServerIncarnation(server.incarnation());
         LockCodec.encode(op, request);
-        LockReply reply = server.ask(RpcMethod.LOCK, request.build(), LockReply.parser());
+        LockReply reply = server.ask(Rpcs.LOCK, request.build());
         return reply == null ? null : LockCodec.decode(reply);
     }
 

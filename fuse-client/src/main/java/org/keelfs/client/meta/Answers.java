@@ -1,7 +1,5 @@
 package org.keelfs.client.meta;
 
-import com.google.protobuf.MessageLite;
-import com.google.protobuf.Parser;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -11,7 +9,6 @@ import java.util.function.Consumer;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
-import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 
@@ -48,15 +45,6 @@ final class Answers {
             throw new FsException(Errno.EINTR, what + ": interrupted");
         } catch (ExecutionException | CancellationException e) {
             throw unwrap(e);
-        }
-    }
-
-    /** Decodes the message of an answer and releases the answer. */
-    static <M extends MessageLite> M decoded(RpcReply reply, Parser<M> parser) {
-        try {
-            return reply.decode(parser);
-        } finally {
-            reply.release();
         }
     }
 

@@ -1,14 +1,13 @@
 package org.keelfs.client.meta;
 
-import com.google.protobuf.MessageLite;
-import com.google.protobuf.Parser;
+import com.google.protobuf.Message;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
 
@@ -17,16 +16,16 @@ import org.keelfs.rpc.RpcStatus;
  * server. Drops the answer if the mount has learned of a later server since the attempt began: that
  * server does not know the leases in it.
  */
-final class Arrival<M extends MessageLite> implements Consumer<RpcReply> {
+final class Arrival<Q extends Message, R extends Message> implements Consumer<RpcReply> {
     private final OpenSession session;
     private final long incarnation;
     private final boolean isHeldBack;
     private final BooleanSupplier isFresh;
-    private final Parser<M> parser;
-    private final Consumer<M> onArrival;
+    private final Rpc<Q, R> method;
+    private final Consumer<R> onArrival;
 
     /** Written before the call's future completes, and read after it. */
-    private @Nullable M message;
+    private @Nullable R message;
 
     /**
      * @param replays whether the call may leave before the queue of a resumed session is answered
@@ -36,33 +35,35 @@ final class Arrival<M extends MessageLite> implements Consumer<RpcReply> {
             OpenSession session,
             boolean replays,
             BooleanSupplier isFresh,
-            Parser<M> parser,
-            Consumer<M> onArrival) {
+            Rpc<Q, R> method,
+            Consumer<R> onArrival) {
         this.session = session;
         synchronized (session) {
             this.incarnation = session.incarnation();
             this.isHeldBack = session.isSuspended() || (session.replaying && !replays);
         }
         this.isFresh = isFresh;
-        this.parser = parser;
+        this.method = method;
         this.onArrival = onArrival;
     }
 
     @Override
     public void accept(RpcReply reply) {
-        M decoded = reply.decode(parser);
+        R decoded = reply.decode(method.replyParser());
         if (isFresh.getAsBoolean() && session.runAt(incarnation, () -> onArrival.accept(decoded))) {
             message = decoded;
         }
     }
 
     /** Sends the request once, and waits for the answer. UNREACHABLE when the answer is dropped. */
-    M call(RpcCaller rpc, RpcMethod method, Supplier<MessageLite> body, long timeoutMs) {
-        MessageLite request = isHeldBack ? null : body.get();
+    R call(RpcCaller rpc, Supplier<Q> body, long timeoutMs) {
+        Q request = isHeldBack ? null : body.get();
         if (request == null || session.incarnation() != incarnation) {
             throw new RpcException(RpcStatus.UNREACHABLE, "the session has yet to resume");
         }
-        Answers.await(rpc.call(method, request, timeoutMs, this), "metadata server, " + method)
+        Answers.await(
+                        rpc.call(method.method(), request, timeoutMs, this),
+                        "metadata server, " + method)
                 .release();
         if (message == null) {
             throw new RpcException(RpcStatus.UNREACHABLE, "the metadata server has changed");

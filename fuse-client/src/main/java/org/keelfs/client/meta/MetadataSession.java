@@ -1,7 +1,6 @@
 package org.keelfs.client.meta;
 
-import com.google.protobuf.MessageLite;
-import com.google.protobuf.Parser;
+import com.google.protobuf.Message;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -21,13 +20,13 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.base.TransferProgress;
 import org.keelfs.model.SessionRights;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcHandler;
-import org.keelfs.rpc.RpcMethod;
-import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.InodePool;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
@@ -182,9 +181,8 @@ public final class MetadataSession implements AutoCloseable {
      *
      * @param body makes the request of each attempt from the session's number
      */
-    public <M extends MessageLite> M call(
-            RpcMethod method, Function<Long, MessageLite> body, Parser<M> parser) {
-        return call(method, body, parser, _ -> {}, ANY_SESSION);
+    public <Q extends Message, R extends Message> R call(Rpc<Q, R> method, Function<Long, Q> body) {
+        return call(method, body, _ -> {}, ANY_SESSION);
     }
 
     /**
@@ -193,20 +191,13 @@ public final class MetadataSession implements AutoCloseable {
      * @param onArrival takes the answer on the event loop, before any later message of the server
      *     is handled; must not wait. Called again when a second attempt is answered too.
      */
-    public <M extends MessageLite> M call(
-            RpcMethod method,
-            Function<Long, MessageLite> body,
-            Parser<M> parser,
-            Consumer<M> onArrival) {
-        return call(method, body, parser, onArrival, ANY_SESSION);
+    public <Q extends Message, R extends Message> R call(
+            Rpc<Q, R> method, Function<Long, Q> body, Consumer<R> onArrival) {
+        return call(method, body, onArrival, ANY_SESSION);
     }
 
-    private <M extends MessageLite> M call(
-            RpcMethod method,
-            Function<Long, MessageLite> body,
-            Parser<M> parser,
-            Consumer<M> onArrival,
-            long within) {
+    private <Q extends Message, R extends Message> R call(
+            Rpc<Q, R> method, Function<Long, Q> body, Consumer<R> onArrival, long within) {
         long deadlineNs = deadlines.next();
         RetryPauses.Series retries = pauses.begin();
         while (true) {
@@ -221,13 +212,13 @@ public final class MetadataSession implements AutoCloseable {
             boolean checked = config.resumable() && term.leftNs() > 0;
             try {
                 return new Arrival<>(
-                                in, false, () -> !checked || term.leftNs() > 0, parser, onArrival)
-                        .call(rpc, method, () -> body.apply(id), leftMs);
+                                in, false, () -> !checked || term.leftNs() > 0, method, onArrival)
+                        .call(rpc, () -> body.apply(id), leftMs);
             } catch (RpcException e) {
                 if (e.status() == RpcStatus.SESSION_GONE) {
                     onSessionGone(id);
                     if (within != ANY_SESSION) {
-                        throw new SessionGoneException(method);
+                        throw new SessionGoneException(method.method());
                     }
                 } else if (!Answers.isRetryable(e.status())) {
                     throw new FsException(Errno.EIO, method + ": " + e.getMessage());
@@ -248,13 +239,13 @@ public final class MetadataSession implements AutoCloseable {
      *
      * @return null when the session has ended, and with it the subject of the call
      */
-    public <M extends MessageLite> @Nullable M callWithin(
-            long sessionId, RpcMethod method, MessageLite body, Parser<M> parser) {
+    public <Q extends Message, R extends Message> @Nullable R callWithin(
+            long sessionId, Rpc<Q, R> method, Q body) {
         try {
             if (current().id != sessionId) {
                 return null;
             }
-            return call(method, _ -> body, parser, _ -> {}, sessionId);
+            return call(method, _ -> body, _ -> {}, sessionId);
         } catch (SessionGoneException _) {
             return null;
         } catch (FsException e) {
@@ -277,9 +268,8 @@ public final class MetadataSession implements AutoCloseable {
         try {
             SubmitReply reply =
                     call(
-                            RpcMethod.SUBMIT,
+                            Rpcs.SUBMIT,
                             _ -> in.request(first, commands),
-                            SubmitReply.parser(),
                             Answers.ifComplete(commands.count(), onArrival),
                             in.id);
             Answers.requireComplete(commands.count(), reply);
@@ -324,15 +314,9 @@ public final class MetadataSession implements AutoCloseable {
         while (isCurrent(in.id) && !closed) {
             try {
                 SubmitReply reply =
-                        new Arrival<>(
-                                        in,
-                                        commands.isQueued(),
-                                        () -> true,
-                                        SubmitReply.parser(),
-                                        ifComplete)
+                        new Arrival<>(in, commands.isQueued(), () -> true, Rpcs.SUBMIT, ifComplete)
                                 .call(
                                         rpc,
-                                        RpcMethod.SUBMIT,
                                         () -> in.request(first, commands),
                                         deadlines.ofAttempts().timeoutMs());
                 Answers.requireComplete(commands.count(), reply);
@@ -503,11 +487,10 @@ public final class MetadataSession implements AutoCloseable {
                             .setResumable(config.resumable())
                             .setReport(listener.report())
                             .build();
-            RpcReply raw =
+            RenewReply reply =
                     Answers.await(
-                            rpc.call(RpcMethod.RENEW, request, RENEW_ATTEMPT_MS),
+                            rpc.call(Rpcs.RENEW, request, RENEW_ATTEMPT_MS),
                             "metadata server, RENEW");
-            RenewReply reply = Answers.decoded(raw, RenewReply.parser());
             admission.onAdmitted();
             listener.onKeys(reply.getKeys());
             if (s.isExtendedBy(request, reply)) {
@@ -600,9 +583,9 @@ public final class MetadataSession implements AutoCloseable {
     }
 
     /** Asynchronous form of {@link #call}. */
-    public <M extends MessageLite> CompletableFuture<M> callAsync(
-            RpcMethod method, Function<Long, MessageLite> body, Parser<M> parser) {
-        return CompletableFuture.supplyAsync(() -> call(method, body, parser), blocking);
+    public <Q extends Message, R extends Message> CompletableFuture<R> callAsync(
+            Rpc<Q, R> method, Function<Long, Q> body) {
+        return CompletableFuture.supplyAsync(() -> call(method, body), blocking);
     }
 
     /** Ends the session cleanly. Its leases must be returned before, or need no hand-over. */
@@ -620,8 +603,8 @@ public final class MetadataSession implements AutoCloseable {
         try {
             var request =
                     CloseSessionRequest.newBuilder().setSession(s.id).setReport(listener.report());
-            var call = rpc.call(RpcMethod.CLOSE_SESSION, request.build(), RENEW_ATTEMPT_MS);
-            Answers.await(call, "CLOSE_SESSION").release();
+            var call = rpc.call(Rpcs.CLOSE_SESSION, request.build(), RENEW_ATTEMPT_MS);
+            var _ = Answers.await(call, "CLOSE_SESSION");
         } catch (RuntimeException e) {
             LOG.warn(
                     "The session could not be closed. `keelfs session evict` ends it: {}",

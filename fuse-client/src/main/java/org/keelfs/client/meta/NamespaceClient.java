@@ -5,7 +5,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.MetadataProto.GetInodeReply;
 import org.keelfs.wire.proto.MetadataProto.GetInodeRequest;
 import org.keelfs.wire.proto.MetadataProto.LookupReply;
@@ -30,23 +30,21 @@ public record NamespaceClient(
         settle.run();
         ByteString bytes = ByteString.copyFrom(name.bytes());
         return session.call(
-                RpcMethod.LOOKUP,
+                Rpcs.LOOKUP,
                 id ->
                         LookupRequest.newBuilder()
                                 .setSession(id)
                                 .setParent(parent.value())
                                 .setName(bytes)
                                 .build(),
-                LookupReply.parser(),
                 onArrival);
     }
 
     public GetInodeReply inode(InodeId inode, Consumer<GetInodeReply> onArrival) {
         settle.run();
         return session.call(
-                RpcMethod.GET_INODE,
+                Rpcs.GET_INODE,
                 id -> GetInodeRequest.newBuilder().setSession(id).setInode(inode.value()).build(),
-                GetInodeReply.parser(),
                 onArrival);
     }
 
@@ -57,26 +55,17 @@ public record NamespaceClient(
     public ReadDirectoryReply readDirectory(
             ReadDirectoryRequest.Builder request, Consumer<ReadDirectoryReply> onArrival) {
         settleOne.accept(new InodeId(request.getInode()));
-        return session.call(
-                RpcMethod.READ_DIRECTORY,
-                id -> request.setSession(id).build(),
-                ReadDirectoryReply.parser(),
-                onArrival);
+        return session.call(Rpcs.READ_DIRECTORY, id -> request.setSession(id).build(), onArrival);
     }
 
     public StatfsReply statfs() {
         settle.run();
-        return session.call(
-                RpcMethod.STATFS,
-                id -> StatfsRequest.newBuilder().setSession(id).build(),
-                StatfsReply.parser());
+        return session.call(Rpcs.STATFS, id -> StatfsRequest.newBuilder().setSession(id).build());
     }
 
     /** The same, without a wait for queued commands or for the answer. */
     public CompletableFuture<StatfsReply> statfsAsync() {
         return session.callAsync(
-                RpcMethod.STATFS,
-                id -> StatfsRequest.newBuilder().setSession(id).build(),
-                StatfsReply.parser());
+                Rpcs.STATFS, id -> StatfsRequest.newBuilder().setSession(id).build());
     }
 }

@@ -1,7 +1,6 @@
 package org.keelfs.client.meta;
 
-import com.google.protobuf.MessageLite;
-import com.google.protobuf.Parser;
+import com.google.protobuf.Message;
 import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -13,11 +12,12 @@ import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.model.InodeId;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
-import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.ResumeReply;
 import org.keelfs.wire.proto.MetadataProto.ResumeRequest;
@@ -96,7 +96,7 @@ public final class RestartedServer {
      * returns null.
      */
     public boolean beginResume(Collection<InodeId> needed) {
-        return step(RpcMethod.BEGIN_RESUME, needed);
+        return step(Rpcs.BEGIN_RESUME, needed);
     }
 
     /**
@@ -105,16 +105,16 @@ public final class RestartedServer {
      * @param dirty files with unsent bytes
      */
     public void resume(Collection<InodeId> dirty) {
-        boolean _ = step(RpcMethod.RESUME, dirty);
+        boolean _ = step(Rpcs.RESUME, dirty);
     }
 
-    private boolean step(RpcMethod method, Collection<InodeId> inodes) {
+    private boolean step(Rpc<ResumeRequest, ResumeReply> method, Collection<InodeId> inodes) {
         var request =
                 ResumeRequest.newBuilder().setSession(session.id).setServerIncarnation(incarnation);
         inodes.stream()
                 .limit(MessageLimits.RESUMED_MAX)
                 .forEach(inode -> request.addInodes(inode.value()));
-        return ask(method, request.build(), ResumeReply.parser()) != null;
+        return ask(method, request.build()) != null;
     }
 
     /**
@@ -123,21 +123,20 @@ public final class RestartedServer {
      * @return null when this process will never answer: the session is over, or the server has
      *     restarted again, and everything is reclaimed from its next process
      */
-    public <M extends MessageLite> @Nullable M ask(
-            RpcMethod method, MessageLite question, Parser<M> parser) {
+    public <Q extends Message, R extends Message> @Nullable R ask(Rpc<Q, R> method, Q question) {
         RetryPauses.Series retries = pauses.begin();
         while (isThere()) {
             try {
-                RpcReply reply =
+                R answer =
                         Answers.await(
                                 rpc.call(
                                         method,
                                         question,
-                                        method == RpcMethod.BEGIN_RESUME
+                                        method.method() == RpcMethod.BEGIN_RESUME
                                                 ? Deadlines.ATTEMPT_MAX_MS
                                                 : ATTEMPT_MS),
                                 "metadata server, " + method);
-                M answer = Answers.decoded(reply, parser);
+
                 return isThere() ? answer : null;
             } catch (RpcException e) {
                 if (e.status() == RpcStatus.SESSION_GONE) {

@@ -6,9 +6,8 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
-import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionRequest;
 
@@ -78,11 +77,10 @@ final class SessionOpener {
         long deadlineNs = limit.next();
         while (true) {
             try {
-                RpcReply reply =
-                        Answers.await(
-                                rpc.call(RpcMethod.OPEN_SESSION, request, ATTEMPT_MS),
-                                "metadata server, OPEN_SESSION");
-                return Answers.decoded(reply, OpenSessionReply.parser());
+                return Answers.await(
+                        rpc.call(Rpcs.OPEN_SESSION, request, ATTEMPT_MS),
+                        "metadata server, OPEN_SESSION");
+
             } catch (RpcException e) {
                 // No majority answers. A running mount waits for one, and a command says so.
                 if (e.status() == RpcStatus.NOT_LEADER && volumeId == 0) {

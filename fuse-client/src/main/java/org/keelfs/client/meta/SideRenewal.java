@@ -4,8 +4,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.keelfs.base.Clock;
 import org.keelfs.rpc.RpcCaller;
-import org.keelfs.rpc.RpcMethod;
-import org.keelfs.wire.proto.MetadataProto.RenewReply;
+import org.keelfs.rpc.Rpcs;
 
 /**
  * Renews a session over a second connection, while the usual renewal waits behind long frames. It
@@ -44,8 +43,7 @@ final class SideRenewal {
         long askedNs = clock.sinceBootNs();
         var request = session.renewal(progress).setAside(true).build();
         var _ =
-                side.call(RpcMethod.RENEW, request, session.leaseTermMs)
-                        .thenApply(reply -> Answers.decoded(reply, RenewReply.parser()))
+                side.call(Rpcs.RENEW, request, session.leaseTermMs)
                         .thenAcceptAsync(
                                 reply -> {
                                     listener.onKeys(reply.getKeys());

@@ -56,11 +56,10 @@ import org.keelfs.process.Release;
 import org.keelfs.rpc.LeaderFinder;
 import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcHandler;
-import org.keelfs.rpc.RpcMethod;
-import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.RpcTransport;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.proto.MetadataProto.DiagnoseReply;
@@ -71,7 +70,6 @@ import org.keelfs.wire.proto.MetadataProto.MountReport;
 import org.keelfs.wire.proto.MetadataProto.NewestKeys;
 import org.keelfs.wire.proto.MetadataProto.Recall;
 import org.keelfs.wire.proto.PeopleProto.NamedId;
-import org.keelfs.wire.proto.PeopleProto.ResolveNamesReply;
 import org.keelfs.wire.proto.PeopleProto.ResolveNamesRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -366,12 +364,7 @@ public final class ClientStack implements AutoCloseable {
     private @Nullable ExplainReply othersInTheWay() {
         try {
             var question = ExplainRequest.newBuilder().setSession(session.id()).build();
-            RpcReply reply = control.call(RpcMethod.EXPLAIN, question, EXPLAIN_MS).join();
-            try {
-                return reply.decode(ExplainReply.parser());
-            } finally {
-                reply.release();
-            }
+            return control.call(Rpcs.EXPLAIN, question, EXPLAIN_MS).join();
         } catch (CompletionException | FsException _) {
             return null;
         }
@@ -418,8 +411,7 @@ public final class ClientStack implements AutoCloseable {
 
     /** The users and groups of the cluster that have these names or ids. */
     public List<NamedId> resolve(ResolveNamesRequest request) {
-        return session.call(RpcMethod.RESOLVE_NAMES, _ -> request, ResolveNamesReply.parser())
-                .getFoundList();
+        return session.call(Rpcs.RESOLVE_NAMES, _ -> request).getFoundList();
     }
 
     public Vfs vfs() {

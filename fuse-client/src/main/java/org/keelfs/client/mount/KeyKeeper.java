@@ -15,7 +15,7 @@ import org.keelfs.crypto.Keyring;
 import org.keelfs.crypto.PrivateKeys;
 import org.keelfs.crypto.SlotSecret;
 import org.keelfs.crypto.VolumeKeys;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.KeysProto.ReadKeysReply;
 import org.keelfs.wire.proto.KeysProto.ReadKeysRequest;
 import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
@@ -95,9 +95,7 @@ final class KeyKeeper {
                         SeenKeys.beside(config.cert(), config.volume()),
                         password,
                         session.volume(),
-                        () ->
-                                session.call(
-                                        RpcMethod.READ_KEYS, _ -> request, ReadKeysReply.parser()));
+                        () -> session.call(Rpcs.READ_KEYS, _ -> request));
         if (keeper.keys.isPrivate() && config.allowOther()) {
             throw new FsException(
                     Errno.EINVAL, "a private volume cannot be mounted with allow_other");

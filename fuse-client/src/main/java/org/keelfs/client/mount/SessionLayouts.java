@@ -12,7 +12,7 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.InodeId;
 import org.keelfs.register.ReadRound;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.MetadataProto.Layout;
 import org.keelfs.wire.proto.MetadataProto.LayoutReply;
 import org.keelfs.wire.proto.MetadataProto.LayoutRequest;
@@ -37,7 +37,7 @@ final class SessionLayouts implements LayoutSource {
 
     @Override
     public CompletableFuture<List<Layout>> layouts(List<LayoutWant> wants) {
-        return session.callAsync(RpcMethod.LAYOUT, id -> whenKnown(id, wants), LayoutReply.parser())
+        return session.callAsync(Rpcs.LAYOUT, id -> whenKnown(id, wants))
                 .thenApply(LayoutReply::getLayoutsList);
     }
 
@@ -60,14 +60,13 @@ final class SessionLayouts implements LayoutSource {
     @Override
     public CompletableFuture<Boolean> sealed(ChunkId chunk, long epoch) {
         return session.callAsync(
-                        RpcMethod.SEALED,
+                        Rpcs.SEALED,
                         id ->
                                 SealedRequest.newBuilder()
                                         .setSession(id)
                                         .setChunk(chunk.value())
                                         .setEpoch(epoch)
-                                        .build(),
-                        SealedReply.parser())
+                                        .build())
                 .thenApply(SealedReply::getAccepted);
     }
 
@@ -80,9 +79,8 @@ final class SessionLayouts implements LayoutSource {
     @Override
     public CompletableFuture<?> discard(List<UnusedChunk> chunks) {
         return session.callAsync(
-                RpcMethod.LAYOUT,
-                id -> LayoutRequest.newBuilder().setSession(id).addAllUnused(chunks).build(),
-                LayoutReply.parser());
+                Rpcs.LAYOUT,
+                id -> LayoutRequest.newBuilder().setSession(id).addAllUnused(chunks).build());
     }
 
     @Override
@@ -131,7 +129,6 @@ final class SessionLayouts implements LayoutSource {
                         .setInode(at.inode().value())
                         .setChunkIndex(at.index())
                         .setPack(pack);
-        return session.callAsync(
-                RpcMethod.OPEN_PACK, id -> request.setSession(id).build(), PackGrant.parser());
+        return session.callAsync(Rpcs.OPEN_PACK, id -> request.setSession(id).build());
     }
 }

@@ -2,7 +2,7 @@ package org.keelfs.client.mount;
 
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.pack.PackCalls;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.PackProto.BeginPackRequest;
 import org.keelfs.wire.proto.PackProto.CommitPackReply;
 import org.keelfs.wire.proto.PackProto.CommitPackRequest;
@@ -12,17 +12,11 @@ import org.keelfs.wire.proto.PackProto.PackGrant;
 record SessionPacks(MetadataSession session) implements PackCalls {
     @Override
     public PackGrant begin(BeginPackRequest request) {
-        return session.call(
-                RpcMethod.BEGIN_PACK,
-                id -> request.toBuilder().setSession(id).build(),
-                PackGrant.parser());
+        return session.call(Rpcs.BEGIN_PACK, id -> request.toBuilder().setSession(id).build());
     }
 
     @Override
     public CommitPackReply commit(CommitPackRequest request) {
-        return session.call(
-                RpcMethod.COMMIT_PACK,
-                id -> request.toBuilder().setSession(id).build(),
-                CommitPackReply.parser());
+        return session.call(Rpcs.COMMIT_PACK, id -> request.toBuilder().setSession(id).build());
     }
 }

@@ -1,6 +1,7 @@
 package org.keelfs.client.mount;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.Message;
 import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
@@ -11,7 +12,8 @@ import org.keelfs.client.changes.InodeChange;
 import org.keelfs.client.changes.PathDecoder;
 import org.keelfs.client.changes.VolumeEvent;
 import org.keelfs.client.meta.MetadataSession;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpc;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.ChangeProto.DiffReply;
 import org.keelfs.wire.proto.ChangeProto.DiffRequest;
 import org.keelfs.wire.proto.ChangeProto.WatchReply;
@@ -42,35 +44,42 @@ public final class VolumeSnapshots {
      * @return the snapshot, and perhaps a warning
      */
     public SnapshotReply create(String name) {
+        return change(creation(name));
+    }
+
+    /**
+     * The request for a new snapshot, without its volume. A repetition finds the snapshot of the
+     * first attempt by a random value.
+     */
+    public static SnapshotRequest.Builder creation(String name) {
         var call = new byte[16];
         ThreadLocalRandom.current().nextBytes(call);
-        return change(
-                SnapshotRequest.newBuilder()
-                        .setCreate(
-                                SnapshotRequest.Create.newBuilder()
-                                        .setName(name)
-                                        .setCall(ByteString.copyFrom(call))));
+        return SnapshotRequest.newBuilder()
+                .setCreate(
+                        SnapshotRequest.Create.newBuilder()
+                                .setName(name)
+                                .setCall(ByteString.copyFrom(call)));
     }
 
     /** Deletes a snapshot of the list. Its space comes back later. */
     public void delete(SnapshotValue snapshot) {
-        var _ =
-                change(
-                        SnapshotRequest.newBuilder()
-                                .setDelete(
-                                        SnapshotRequest.Delete.newBuilder()
-                                                .setName(snapshot.getName())
-                                                .setNumber(snapshot.getNumber())));
+        var _ = change(deletion(snapshot));
+    }
+
+    /**
+     * The request that deletes a snapshot, without its volume. The number keeps a repetition from
+     * deleting a new snapshot of that name.
+     */
+    public static SnapshotRequest.Builder deletion(SnapshotValue snapshot) {
+        return SnapshotRequest.newBuilder()
+                .setDelete(
+                        SnapshotRequest.Delete.newBuilder()
+                                .setName(snapshot.getName())
+                                .setNumber(snapshot.getNumber()));
     }
 
     private SnapshotReply change(SnapshotRequest.Builder request) {
-        SnapshotReply reply =
-                session.call(
-                        RpcMethod.SNAPSHOT,
-                        _ -> request.setVolume(session.volume().getName()).build(),
-                        SnapshotReply.parser());
-        requireSuccess(reply.getErrno(), reply.getMessage());
-        return reply;
+        return callOrThrow(Rpcs.SNAPSHOT, request.setVolume(session.volume().getName()).build());
     }
 
     /**
@@ -82,10 +91,7 @@ public final class VolumeSnapshots {
                         .setVolume(session.volume().getName())
                         .setSpace(space)
                         .build();
-        ListSnapshotsReply reply =
-                session.call(RpcMethod.LIST_SNAPSHOTS, _ -> request, ListSnapshotsReply.parser());
-        requireSuccess(reply.getErrno(), reply.getMessage());
-        return reply;
+        return callOrThrow(Rpcs.LIST_SNAPSHOTS, request);
     }
 
     /**
@@ -105,8 +111,7 @@ public final class VolumeSnapshots {
                             .setTo(to)
                             .setAfter(after)
                             .build();
-            DiffReply page = session.call(RpcMethod.DIFF, _ -> request, DiffReply.parser());
-            requireSuccess(page.getErrno(), page.getMessage());
+            DiffReply page = callOrThrow(Rpcs.DIFF, request);
             PathDecoder decoder = names.decoder();
             page.getChangesList().forEach(change -> each.accept(decoder.decode(change)));
             after = page.getNext();
@@ -126,8 +131,7 @@ public final class VolumeSnapshots {
     }
 
     private List<VolumeEvent> poll(WatchRequest.Builder place) {
-        WatchReply reply = session.call(RpcMethod.WATCH, _ -> place.build(), WatchReply.parser());
-        requireSuccess(reply.getErrno(), reply.getMessage());
+        WatchReply reply = callOrThrow(Rpcs.WATCH, place.build());
         place.setRing(reply.getRing()).setNext(reply.getNext());
         PathDecoder decoder = names.decoder();
         return reply.getEventsList().stream().map(decoder::decode).toList();
@@ -142,9 +146,7 @@ public final class VolumeSnapshots {
                         () -> new FsException(Errno.ENOENT, "there is no snapshot '" + name + "'"));
     }
 
-    private static void requireSuccess(int errno, String message) {
-        if (errno != 0) {
-            throw new FsException(Errno.of(errno), message);
-        }
+    private <Q extends Message, R extends Message> R callOrThrow(Rpc<Q, R> rpc, Q request) {
+        return rpc.orThrow(session.call(rpc, _ -> request));
     }
 }

@@ -15,10 +15,9 @@ import org.keelfs.client.quota.QuotaLedger.Found;
 import org.keelfs.client.quota.QuotaLedger.Room;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.QuotaAccount;
 import org.keelfs.schema.Usage;
-import org.keelfs.wire.proto.QuotaProto.QuotaTurnReply;
 import org.keelfs.wire.proto.QuotaProto.QuotaTurnRequest;
 import org.keelfs.wire.proto.QuotaProto.RoomReply;
 import org.keelfs.wire.proto.QuotaProto.RoomRequest;
@@ -118,8 +117,7 @@ final class QuotaRooms {
     }
 
     private RoomReply call(RoomRequest.Builder request) {
-        return session.call(
-                RpcMethod.ROOM, id -> request.setSession(id).build(), RoomReply.parser());
+        return session.call(Rpcs.ROOM, id -> request.setSession(id).build());
     }
 
     /** Reserves the amount, or throws EDQUOT. */
@@ -172,11 +170,7 @@ final class QuotaRooms {
 
     private boolean askForTurn(long turn, boolean ends) {
         var request = QuotaTurnRequest.newBuilder().setCall(turn).setEnds(ends);
-        return session.call(
-                        RpcMethod.QUOTA_TURN,
-                        id -> request.setSession(id).build(),
-                        QuotaTurnReply.parser())
-                .getGranted();
+        return session.call(Rpcs.QUOTA_TURN, id -> request.setSession(id).build()).getGranted();
     }
 
     private Reservation fromLedger(Call call, Search search, Usage amount) {

@@ -22,6 +22,7 @@ import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.MetadataProto.Command;
 import org.keelfs.wire.proto.MetadataProto.GetInodeReply;
 import org.keelfs.wire.proto.MetadataProto.GetInodeRequest;
@@ -76,9 +77,7 @@ final class SessionEndTest {
 
     private GetInodeReply look() {
         return session.call(
-                RpcMethod.GET_INODE,
-                id -> GetInodeRequest.newBuilder().setSession(id).build(),
-                GetInodeReply.parser());
+                Rpcs.GET_INODE, id -> GetInodeRequest.newBuilder().setSession(id).build());
     }
 
     @Test
@@ -96,10 +95,7 @@ final class SessionEndTest {
         assertEquals(Errno.EIO, e.errno());
         assertNull(
                 session.callWithin(
-                        1,
-                        RpcMethod.GET_INODE,
-                        GetInodeRequest.newBuilder().setSession(1).build(),
-                        GetInodeReply.parser()));
+                        1, Rpcs.GET_INODE, GetInodeRequest.newBuilder().setSession(1).build()));
         assertEquals(1, opened.get(), "the next session waits for the file");
 
         letGo.countDown();
@@ -125,10 +121,7 @@ final class SessionEndTest {
         outage.set(true);
         assertNull(
                 session.callWithin(
-                        1,
-                        RpcMethod.GET_INODE,
-                        GetInodeRequest.newBuilder().setSession(1).build(),
-                        GetInodeReply.parser()));
+                        1, Rpcs.GET_INODE, GetInodeRequest.newBuilder().setSession(1).build()));
         assertEquals(2, session.id());
     }
 }

@@ -23,18 +23,16 @@ import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.SessionId;
 import org.keelfs.report.Units;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.Counter;
 import org.keelfs.schema.VolumeRow;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
-import org.keelfs.wire.proto.MetadataProto.DiagnoseReply;
 import org.keelfs.wire.proto.MetadataProto.DiagnoseRequest;
-import org.keelfs.wire.proto.MetadataProto.ExplainRequest;
 import org.keelfs.wire.proto.MetadataProto.HealReply;
 import org.keelfs.wire.proto.MetadataProto.HealRequest;
 import org.keelfs.wire.proto.MetadataProto.StatfsReply;
@@ -96,14 +94,13 @@ public final class ClusterService {
 
     /** Adds the calls that this service answers. */
     public void addTo(RpcRoutes routes) {
-        routes.add(RpcMethod.VOLUME, VolumeRequest.parser(), this::volume);
-        routes.add(RpcMethod.HEAL, HealRequest.parser(), this::heal);
-        routes.add(RpcMethod.STATUS, StatusRequest.parser(), this::status);
+        routes.add(Rpcs.VOLUME, this::volume);
+        routes.add(Rpcs.HEAL, this::heal);
+        routes.add(Rpcs.STATUS, this::status);
         routes.add(
-                RpcMethod.DIAGNOSE,
-                DiagnoseRequest.parser(),
+                Rpcs.DIAGNOSE,
                 (rpc, request) -> diagnose(rpc, new SessionId(request.getSession())));
-        routes.add(RpcMethod.EXPLAIN, ExplainRequest.parser(), blockers::explain);
+        routes.add(Rpcs.EXPLAIN, blockers::explain);
     }
 
     private void status(RpcRequest rpc, StatusRequest request) {
@@ -130,17 +127,7 @@ public final class ClusterService {
         CallAnswers.send(
                 rpc,
                 peer.call(
-                                RpcMethod.DIAGNOSE,
-                                DiagnoseRequest.getDefaultInstance(),
-                                DIAGNOSE_TIMEOUT_MS)
-                        .thenApply(
-                                reply -> {
-                                    try {
-                                        return reply.decode(DiagnoseReply.parser());
-                                    } finally {
-                                        reply.release();
-                                    }
-                                }));
+                        Rpcs.DIAGNOSE, DiagnoseRequest.getDefaultInstance(), DIAGNOSE_TIMEOUT_MS));
     }
 
     private void volume(RpcRequest rpc, VolumeRequest request) {
@@ -153,7 +140,7 @@ public final class ClusterService {
                                 .toList();
                 rpc.reply(
                         found.isEmpty()
-                                ? refusedVolume(
+                                ? Rpcs.VOLUME.refusal(
                                         new FsException(
                                                 Errno.ENOENT,
                                                 "there is no volume '" + request.getInfo() + "'"))
@@ -166,7 +153,7 @@ public final class ClusterService {
                                     .build());
             case DETAILS -> rpc.reply(details(rpc, request.getDetails()));
             case REQUEST_NOT_SET ->
-                    rpc.reply(refusedVolume(new FsException(Errno.EINVAL, "nothing asked")));
+                    rpc.reply(Rpcs.VOLUME.refusal(new FsException(Errno.EINVAL, "nothing asked")));
         }
     }
 
@@ -215,7 +202,8 @@ public final class ClusterService {
         }
         VolumeRow row = log.read(tables -> tables.volume(volume));
         if (row == null) {
-            return refusedVolume(new FsException(Errno.ENOENT, "there is no volume " + volume));
+            return Rpcs.VOLUME.refusal(
+                    new FsException(Errno.ENOENT, "there is no volume " + volume));
         }
         VolumeDetails.Builder details =
                 log.read(tables -> DeviceLists.of(tables, row, blockers::lockHolders));
@@ -227,13 +215,6 @@ public final class ClusterService {
     private static VolumeReply volumeReply(List<VolumeRow> rows) {
         return VolumeReply.newBuilder()
                 .addAllVolumes(rows.stream().map(Wire::encode).toList())
-                .build();
-    }
-
-    private static VolumeReply refusedVolume(FsException e) {
-        return VolumeReply.newBuilder()
-                .setErrno(e.errno().number())
-                .setMessage(String.valueOf(e.getMessage()))
                 .build();
     }
 
@@ -258,7 +239,7 @@ public final class ClusterService {
                                         LOG.info("Volume '{}' is created", row.name());
                                         rpc.reply(volumeReply(List.of(row)));
                                     } else if (Futures.cause(failure) instanceof FsException e) {
-                                        rpc.reply(refusedVolume(e));
+                                        rpc.reply(Rpcs.VOLUME.refusal(e));
                                     } else {
                                         CallAnswers.fail(rpc, failure);
                                     }

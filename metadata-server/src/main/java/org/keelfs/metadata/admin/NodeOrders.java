@@ -29,9 +29,9 @@ import org.keelfs.metadata.nodes.ReplicaCensus;
 import org.keelfs.metadata.placement.Candidate;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.ChunkRow;
 import org.keelfs.schema.NodeRow;
 import org.keelfs.schema.VolumeRow;
@@ -76,8 +76,8 @@ public final class NodeOrders {
 
     /** Adds the calls that this service answers. */
     public void addTo(RpcRoutes routes) {
-        routes.add(RpcMethod.REMOVE_NODE, RemoveNodeRequest.parser(), this::remove);
-        routes.add(RpcMethod.CHANGE_NODE, ChangeNodeRequest.parser(), this::change);
+        routes.add(Rpcs.REMOVE_NODE, this::remove);
+        routes.add(Rpcs.CHANGE_NODE, this::change);
     }
 
     /** Removes a node whose store will not come back. */

@@ -3,9 +3,7 @@ package org.keelfs.metadata.audit;
 import com.google.protobuf.Message;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
-import java.util.EnumSet;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.audit.AuditTexts;
@@ -15,10 +13,11 @@ import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.report.PeopleReport;
 import org.keelfs.rpc.ForwardingRequest;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcHandler;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.RightsCodec;
 import org.keelfs.wire.proto.AuditProto.AuditEvent;
 import org.keelfs.wire.proto.AuditProto.AuditReadRequest;
@@ -45,45 +44,9 @@ import org.keelfs.wire.proto.PeopleProto.ChangePeopleRequest;
 
 /**
  * Watches the calls of a term, and records them with their results. A new kind of call is recorded
- * unless it is listed here. Thread-safe.
+ * unless it is {@link Rpc.Trait#ROUTINE}. Thread-safe.
  */
 public final class AuditedCalls {
-    /** The routine of mounts and servers. The gate and the commands record what matters of it. */
-    private static final Set<RpcMethod> ROUTINE =
-            EnumSet.of(
-                    RpcMethod.SUBMIT,
-                    RpcMethod.LOOKUP,
-                    RpcMethod.GET_INODE,
-                    RpcMethod.READ_DIRECTORY,
-                    RpcMethod.ACQUIRE_LEASE,
-                    RpcMethod.ACQUIRE_LEASES,
-                    RpcMethod.RECLAIM_LEASES,
-                    RpcMethod.BEGIN_RESUME,
-                    RpcMethod.RESUME,
-                    RpcMethod.RETURN_LEASE,
-                    RpcMethod.RETURN_LEASES,
-                    RpcMethod.SEALED,
-                    RpcMethod.STATFS,
-                    RpcMethod.ROOM,
-                    RpcMethod.QUOTA_TURN,
-                    RpcMethod.BEGIN_PACK,
-                    RpcMethod.LIST_QUOTAS,
-                    RpcMethod.LIST_SNAPSHOTS,
-                    RpcMethod.LOCK,
-                    RpcMethod.EXPLAIN,
-                    RpcMethod.STATUS,
-                    RpcMethod.REGISTER_NODE,
-                    RpcMethod.HEARTBEAT,
-                    RpcMethod.CHUNK_REPORT,
-                    RpcMethod.LOCATE_NODE,
-                    RpcMethod.CERTIFICATES,
-                    RpcMethod.RECORD_CERTIFICATES,
-                    RpcMethod.ADD_MEMBER,
-                    RpcMethod.LIST_PEOPLE,
-                    RpcMethod.RESOLVE_NAMES,
-                    RpcMethod.READ_KEYS,
-                    RpcMethod.WHO_AM_I);
-
     private final AuditLog log;
     private final Executor executor;
     private final MountEvents mounts;
@@ -103,7 +66,7 @@ public final class AuditedCalls {
     public RpcHandler around(RpcHandler service) {
         return rpc ->
                 service.onRequest(
-                        ROUTINE.contains(rpc.method()) || rpc instanceof WatchedCall
+                        Rpcs.of(rpc.method()).has(Rpc.Trait.ROUTINE) || rpc instanceof WatchedCall
                                 ? rpc
                                 : new WatchedCall(rpc));
     }

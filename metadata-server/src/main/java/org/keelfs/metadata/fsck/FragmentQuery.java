@@ -1,7 +1,6 @@
 package org.keelfs.metadata.fsck;
 
-import com.google.protobuf.MessageLite;
-import com.google.protobuf.Parser;
+import com.google.protobuf.Message;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -16,7 +15,8 @@ import java.util.concurrent.TimeUnit;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpc;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.Fragment;
 import org.keelfs.schema.NodeRow;
 import org.keelfs.wire.proto.InspectProto.ChunkFacts;
@@ -98,14 +98,13 @@ final class FragmentQuery {
         }
         int max = depth == Depth.HASHES ? 1 : depth == Depth.SECTORS ? SCRUBBED_MAX : CHUNKS_MAX;
         while (!left.isEmpty()) {
-            Map<NodeId, MessageLite> requests = new TreeMap<>();
+            Map<NodeId, InspectChunksRequest> requests = new TreeMap<>();
             left.forEach(
                     (node, ids) ->
                             requests.put(
                                     node,
                                     request(ids.subList(0, Math.min(max, ids.size())), depth)));
-            Map<NodeId, InspectChunksReply> replies =
-                    call(RpcMethod.INSPECT_CHUNKS, requests, InspectChunksReply.parser());
+            Map<NodeId, InspectChunksReply> replies = call(Rpcs.INSPECT_CHUNKS, requests);
             replies.forEach(
                     (node, reply) -> {
                         List<Held> ids = Objects.requireNonNull(left.get(node));
@@ -134,9 +133,7 @@ final class FragmentQuery {
     /** The next ids that a node has. Empty at the end, and for a silent node. */
     List<Held> list(NodeId node, long after) throws InterruptedException {
         var request = ListChunksRequest.newBuilder().setAfter(after).build();
-        ListChunksReply reply =
-                call(RpcMethod.LIST_CHUNKS, Map.of(node, request), ListChunksReply.parser())
-                        .get(node);
+        ListChunksReply reply = call(Rpcs.LIST_CHUNKS, Map.of(node, request)).get(node);
         return reply == null
                 ? List.of()
                 : reply.getChunksList().stream()
@@ -147,9 +144,8 @@ final class FragmentQuery {
     }
 
     /** Calls the nodes in parallel. Each node without a reply is silent afterwards. */
-    private <R extends MessageLite> Map<NodeId, R> call(
-            RpcMethod method, Map<NodeId, MessageLite> requests, Parser<R> parser)
-            throws InterruptedException {
+    private <Q extends Message, R extends Message> Map<NodeId, R> call(
+            Rpc<Q, R> method, Map<NodeId, Q> requests) throws InterruptedException {
         Map<NodeId, R> replies = new TreeMap<>();
         Set<NodeId> open = new TreeSet<>(requests.keySet());
         open.removeAll(silent);
@@ -163,8 +159,7 @@ final class FragmentQuery {
                                     send(
                                             node,
                                             method,
-                                            Objects.requireNonNull(requests.get(node)),
-                                            parser)));
+                                            Objects.requireNonNull(requests.get(node)))));
             calls.forEach(
                     (node, call) ->
                             CheckWaits.await(call).ifPresent(reply -> replies.put(node, reply)));
@@ -175,19 +170,12 @@ final class FragmentQuery {
         return replies;
     }
 
-    private <R extends MessageLite> CompletableFuture<Optional<R>> send(
-            NodeId node, RpcMethod method, MessageLite request, Parser<R> parser) {
+    private <Q extends Message, R extends Message> CompletableFuture<Optional<R>> send(
+            NodeId node, Rpc<Q, R> method, Q request) {
         return CompletableFuture.completedFuture(node)
                 .thenComposeAsync(parts.query()::clientOf, parts.executor())
                 .thenCompose(client -> client.call(method, request, TIMEOUT_MS))
-                .thenApply(
-                        reply -> {
-                            try {
-                                return Optional.of(reply.decode(parser));
-                            } finally {
-                                reply.release();
-                            }
-                        })
+                .thenApply(Optional::of)
                 .exceptionally(_ -> Optional.empty());
     }
 }

@@ -19,9 +19,9 @@ import org.keelfs.metadata.restore.LogMarks;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
 import org.keelfs.namespace.Restores;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.Counter;
 import org.keelfs.wire.proto.MetadataProto.FsckReply;
 import org.keelfs.wire.proto.MetadataProto.FsckRequest;
@@ -140,7 +140,7 @@ public final class Fsck {
 
     /** Adds the calls that this service answers. */
     public void addTo(RpcRoutes routes) {
-        routes.add(RpcMethod.FSCK, FsckRequest.parser(), this::call);
+        routes.add(Rpcs.FSCK, this::call);
     }
 
     /** Begins a check, or tells how far it is. */

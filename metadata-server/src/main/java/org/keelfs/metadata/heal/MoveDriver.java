@@ -35,6 +35,7 @@ import org.keelfs.register.Hint;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.ChunkRow;
 import org.keelfs.security.capability.CapabilityRights;
 import org.keelfs.wire.MessageLimits;
@@ -510,7 +511,7 @@ final class MoveDriver {
                         .setEpoch(row.epoch())
                         .setCopy(row.origin() != null)
                         .build();
-        return client.call(RpcMethod.MOVE_CHUNK, request, timeoutMs).thenApply(MoveDriver::taken);
+        return client.call(Rpcs.MOVE_CHUNK, request, timeoutMs).thenApply(MoveDriver::taken);
     }
 
     private MoveChunkRequest.Builder withReplicas(
@@ -560,13 +561,7 @@ final class MoveDriver {
         return nodes.describe(id, issuer.sign(id, capability), clock.nanoTime());
     }
 
-    private static MoveChunkReply taken(RpcReply frame) {
-        MoveChunkReply reply;
-        try {
-            reply = frame.decode(MoveChunkReply.parser());
-        } finally {
-            frame.release();
-        }
+    private static MoveChunkReply taken(MoveChunkReply reply) {
         if (!reply.getRefused().isEmpty()) {
             throw new FsException(Errno.EIO, reply.getRefused());
         }

@@ -19,7 +19,7 @@ import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
 import org.keelfs.rpc.RpcClient;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.Fragment;
 import org.keelfs.schema.PackRow;
 import org.keelfs.wire.PackCodec;
@@ -115,15 +115,7 @@ final class RebuildDriver {
                             issuer.sign(source.node(), capability),
                             context.clock().nanoTime()));
         }
-        return client.call(RpcMethod.REBUILD, order.build(), TIMEOUT_MS)
-                .thenApply(
-                        frame -> {
-                            try {
-                                return frame.decode(RebuildReply.parser());
-                            } finally {
-                                frame.release();
-                            }
-                        });
+        return client.call(Rpcs.REBUILD, order.build(), TIMEOUT_MS);
     }
 
     private CompletableFuture<Long> commit(PackRow pack, FragmentSwap swap, RebuildReply reply) {

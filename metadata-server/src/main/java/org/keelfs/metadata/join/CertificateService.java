@@ -13,25 +13,24 @@ import java.util.stream.Collectors;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.base.Futures;
 import org.keelfs.metadata.command.RevokeCommand;
 import org.keelfs.metadata.lease.LeaseDriver;
+import org.keelfs.metadata.log.CallAnswers;
 import org.keelfs.metadata.log.MetadataGroup;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.RevocationRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.CertificateStatus;
 import org.keelfs.wire.proto.MetadataProto.CertificatesReply;
-import org.keelfs.wire.proto.MetadataProto.CertificatesRequest;
 import org.keelfs.wire.proto.MetadataProto.InviteReply;
 import org.keelfs.wire.proto.MetadataProto.InviteRequest;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
@@ -113,18 +112,15 @@ public final class CertificateService {
 
     /** Adds the calls that this service answers. */
     public void addTo(RpcRoutes routes) {
-        routes.add(RpcMethod.INVITE, InviteRequest.parser(), this::invite);
+        routes.add(Rpcs.INVITE, this::invite);
         routes.add(
-                RpcMethod.RENEW_CERTIFICATE,
-                RenewCertificateRequest.parser(),
+                Rpcs.RENEW_CERTIFICATE,
                 (rpc, request) -> offExecutor(rpc, () -> renew(rpc, request)));
         routes.add(
-                RpcMethod.RECORD_CERTIFICATES,
-                RecordCertificatesRequest.parser(),
+                Rpcs.RECORD_CERTIFICATES,
                 (rpc, request) -> offExecutor(rpc, () -> record(rpc, request)));
         routes.add(
-                RpcMethod.REVOKE,
-                RevokeRequest.parser(),
+                Rpcs.REVOKE,
                 (rpc, request) ->
                         offExecutor(
                                 rpc,
@@ -133,8 +129,7 @@ public final class CertificateService {
                                     executor.execute(() -> revoke(rpc, request));
                                 }));
         routes.add(
-                RpcMethod.CERTIFICATES,
-                CertificatesRequest.parser(),
+                Rpcs.CERTIFICATES,
                 (rpc, request) -> offExecutor(rpc, () -> list(rpc, request.getAfter())));
     }
 
@@ -148,10 +143,10 @@ public final class CertificateService {
                 () -> {
                     try {
                         part.run();
-                    } catch (RpcException e) {
-                        rpc.fail(e.status(), String.valueOf(e.getMessage()));
-                    } catch (IOException | RuntimeException e) {
+                    } catch (IOException e) {
                         rpc.fail(RpcStatus.FAILED, e.toString());
+                    } catch (RuntimeException e) {
+                        CallAnswers.fail(rpc, e);
                     }
                 });
     }
@@ -188,22 +183,10 @@ public final class CertificateService {
             var _ = JoinService.rightsOf(request);
         }
         var command = InviteCommand.of(request, rpc.peer().identity(), clock.wallNs() / 1_000_000);
-        var _ =
+        var invited =
                 log.submitSynced(command)
-                        .whenCompleteAsync(
-                                (_, failure) -> {
-                                    if (failure == null) {
-                                        rpc.reply(reply.addAllMembers(open).build());
-                                    } else if (Futures.cause(failure) instanceof FsException e) {
-                                        rpc.reply(
-                                                reply.setErrno(e.errno().number())
-                                                        .setMessage(String.valueOf(e.getMessage()))
-                                                        .build());
-                                    } else {
-                                        rpc.fail(RpcStatus.UNREACHABLE, "the log does not commit");
-                                    }
-                                },
-                                executor);
+                        .thenApplyAsync(_ -> reply.addAllMembers(open).build(), executor);
+        CallAnswers.send(rpc, CallAnswers.orRefusal(Rpcs.INVITE, invited));
     }
 
     private void renew(RpcRequest rpc, RenewCertificateRequest request) {
@@ -281,42 +264,27 @@ public final class CertificateService {
     private void revoke(RpcRequest rpc, RevokeRequest request) {
         String name = request.getName();
         String caller = rpc.peer().commonName();
-        var _ =
+        var revoked =
                 CompletableFuture.supplyAsync(
                                 () ->
                                         log.read(
                                                 tables ->
                                                         revocation(request, caller, known(tables))),
                                 executor)
-                        .thenComposeAsync(command -> log.submit(command), executor)
-                        .thenCompose(done -> log.sync(done.position()).thenApply(_ -> done))
-                        .whenCompleteAsync(
-                                (done, failure) -> {
-                                    if (failure != null) {
-                                        rpc.reply(refused(Futures.cause(failure)));
-                                        return;
-                                    }
-                                    LOG.warn(
-                                            "'{}' revokes the certificates of '{}'",
-                                            rpc.peer().commonName(),
-                                            name);
+                        .thenComposeAsync(command -> log.submitSynced(command), executor)
+                        .thenApplyAsync(
+                                rows -> {
+                                    LOG.warn("'{}' revokes the certificates of '{}'", caller, name);
                                     sessions.named(name)
                                             .forEach(
                                                     id ->
                                                             leases.evictNow(
                                                                     id,
                                                                     "its certificate is revoked"));
-                                    refuse(done.result());
-                                    rpc.reply(RevokeReply.getDefaultInstance());
+                                    refuse(rows);
+                                    return RevokeReply.getDefaultInstance();
                                 },
                                 executor);
-    }
-
-    private static RevokeReply refused(Throwable failure) {
-        Errno errno = failure instanceof FsException e ? e.errno() : Errno.EIO;
-        return RevokeReply.newBuilder()
-                .setErrno(errno.number())
-                .setMessage(String.valueOf(failure.getMessage()))
-                .build();
+        CallAnswers.send(rpc, CallAnswers.orRefusal(Rpcs.REVOKE, revoked));
     }
 }

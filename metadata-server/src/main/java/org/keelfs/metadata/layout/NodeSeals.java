@@ -17,8 +17,7 @@ import org.keelfs.model.NodeId;
 import org.keelfs.namespace.Copies;
 import org.keelfs.register.Hint;
 import org.keelfs.rpc.RpcClient;
-import org.keelfs.rpc.RpcMethod;
-import org.keelfs.rpc.RpcReply;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.ChunkRow;
 import org.keelfs.security.capability.CapabilityRights;
 import org.keelfs.wire.RegisterCodec;
@@ -98,7 +97,7 @@ final class NodeSeals {
             }
             running++;
             var _ =
-                    client.call(RpcMethod.MOVE_CHUNK, request(order, subject, nowNs), TIMEOUT_MS)
+                    client.call(Rpcs.MOVE_CHUNK, request(order, subject, nowNs), TIMEOUT_MS)
                             .thenAccept(NodeSeals::requireSealed)
                             .whenCompleteAsync(
                                     (_, failure) -> onEnded(order, sealer, nowNs, failure),
@@ -147,13 +146,8 @@ final class NodeSeals {
         return request.build();
     }
 
-    private static void requireSealed(RpcReply frame) {
-        try {
-            String refused = frame.decode(MoveChunkReply.parser()).getRefused();
-            FsException.require(refused.isEmpty(), Errno.EAGAIN, refused);
-        } finally {
-            frame.release();
-        }
+    private static void requireSealed(MoveChunkReply reply) {
+        FsException.require(reply.getRefused().isEmpty(), Errno.EAGAIN, reply.getRefused());
     }
 
     private void onEnded(Order order, NodeId sealer, long sentNs, @Nullable Throwable failure) {

@@ -1,15 +1,13 @@
 package org.keelfs.metadata.pack;
 
 import com.google.protobuf.ByteString;
-import com.google.protobuf.MessageLite;
+import com.google.protobuf.Message;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Function;
 import java.util.function.Supplier;
 import org.keelfs.access.SessionPermissions.Use;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.base.Futures;
 import org.keelfs.metadata.layout.Layouts;
 import org.keelfs.metadata.log.CallAnswers;
 import org.keelfs.metadata.service.SessionGate;
@@ -17,9 +15,10 @@ import org.keelfs.metadata.service.SessionService;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.InodeId;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.PackCodec;
 import org.keelfs.wire.proto.PackProto.BeginPackRequest;
 import org.keelfs.wire.proto.PackProto.CommitPackReply;
@@ -31,9 +30,9 @@ import org.keelfs.wire.proto.PackProto.PackGrant;
 public record PackService(SessionGate gate, SessionService sessions, Packing packing) {
     /** Adds the calls that this service answers. */
     public void addTo(RpcRoutes routes) {
-        routes.add(RpcMethod.OPEN_PACK, OpenPackRequest.parser(), this::open);
-        routes.add(RpcMethod.BEGIN_PACK, BeginPackRequest.parser(), this::begin);
-        routes.add(RpcMethod.COMMIT_PACK, CommitPackRequest.parser(), this::commit);
+        routes.add(Rpcs.OPEN_PACK, this::open);
+        routes.add(Rpcs.BEGIN_PACK, this::begin);
+        routes.add(Rpcs.COMMIT_PACK, this::commit);
     }
 
     private void open(RpcRequest rpc, OpenPackRequest request) {
@@ -41,7 +40,7 @@ public record PackService(SessionGate gate, SessionService sessions, Packing pac
         var at = new ChunkPosition(new InodeId(request.getInode()), request.getChunkIndex());
         answer(
                 rpc,
-                PackService::refusedGrant,
+                Rpcs.OPEN_PACK,
                 () ->
                         CompletableFuture.completedFuture(
                                 packing.open(
@@ -53,7 +52,7 @@ public record PackService(SessionGate gate, SessionService sessions, Packing pac
         var at = new ChunkPosition(new InodeId(request.getInode()), request.getChunkIndex());
         answer(
                 rpc,
-                PackService::refusedGrant,
+                Rpcs.BEGIN_PACK,
                 () -> {
                     if (request.getOnlyCheck()) {
                         packing.requireNodes(PackCodec.decode(request.getForm()).code());
@@ -70,11 +69,7 @@ public record PackService(SessionGate gate, SessionService sessions, Packing pac
                 request.getHashesList().stream().map(ByteString::toByteArray).toList();
         answer(
                 rpc,
-                e ->
-                        CommitPackReply.newBuilder()
-                                .setErrno(e.errno().number())
-                                .setMessage(String.valueOf(e.getMessage()))
-                                .build(),
+                Rpcs.COMMIT_PACK,
                 () ->
                         packing.commit(
                                         allowed(session, at, Use.WRITE),
@@ -99,25 +94,12 @@ public record PackService(SessionGate gate, SessionService sessions, Packing pac
                 session.id(), session.volume(), session.subject(), session.rights());
     }
 
-    private static PackGrant refusedGrant(FsException e) {
-        return PackGrant.newBuilder()
-                .setErrno(e.errno().number())
-                .setMessage(String.valueOf(e.getMessage()))
-                .build();
-    }
-
     /** A refusal is an answer with an errno. */
-    private static <M extends MessageLite> void answer(
-            RpcRequest rpc, Function<FsException, M> refusal, Supplier<CompletableFuture<M>> call) {
+    private static <R extends Message> void answer(
+            RpcRequest rpc, Rpc<?, R> type, Supplier<CompletableFuture<R>> call) {
         CallAnswers.send(
                 rpc,
-                CompletableFuture.completedFuture(call)
-                        .thenCompose(Supplier::get)
-                        .exceptionallyCompose(
-                                failure ->
-                                        Futures.cause(failure) instanceof FsException e
-                                                ? CompletableFuture.completedFuture(
-                                                        refusal.apply(e))
-                                                : CompletableFuture.failedFuture(failure)));
+                CallAnswers.orRefusal(
+                        type, CompletableFuture.completedFuture(call).thenCompose(Supplier::get)));
     }
 }

@@ -11,9 +11,9 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.base.FsException;
-import org.keelfs.base.Futures;
 import org.keelfs.base.Printable;
 import org.keelfs.metadata.lease.LeaseDriver;
+import org.keelfs.metadata.log.CallAnswers;
 import org.keelfs.metadata.log.MetadataGroup;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
@@ -21,15 +21,14 @@ import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.report.PeopleReport;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.KeysProto.ChangeKeysReply;
 import org.keelfs.wire.proto.KeysProto.ChangeKeysRequest;
-import org.keelfs.wire.proto.KeysProto.ReadKeysReply;
 import org.keelfs.wire.proto.KeysProto.ReadKeysRequest;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 import org.keelfs.wire.proto.PeopleProto.ChangePeopleReply;
@@ -37,8 +36,6 @@ import org.keelfs.wire.proto.PeopleProto.ChangePeopleRequest;
 import org.keelfs.wire.proto.PeopleProto.ListPeopleRequest;
 import org.keelfs.wire.proto.PeopleProto.PeopleAction;
 import org.keelfs.wire.proto.PeopleProto.PeopleList;
-import org.keelfs.wire.proto.PeopleProto.ResolveNamesRequest;
-import org.keelfs.wire.proto.PeopleProto.WhoAmIRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -94,17 +91,15 @@ public final class PeopleService {
 
     /** Adds the calls that this service answers. */
     public void addTo(RpcRoutes routes) {
-        routes.add(RpcMethod.CHANGE_PEOPLE, ChangePeopleRequest.parser(), this::change);
-        routes.add(RpcMethod.READ_KEYS, ReadKeysRequest.parser(), this::readKeys);
-        routes.add(RpcMethod.CHANGE_KEYS, ChangeKeysRequest.parser(), this::changeKeys);
-        routes.add(RpcMethod.LIST_PEOPLE, ListPeopleRequest.parser(), this::list);
+        CallAnswers.route(routes, Rpcs.CHANGE_PEOPLE, this::change);
+        routes.add(Rpcs.READ_KEYS, this::readKeys);
+        CallAnswers.route(routes, Rpcs.CHANGE_KEYS, this::changeKeys);
+        routes.add(Rpcs.LIST_PEOPLE, this::list);
         routes.add(
-                RpcMethod.RESOLVE_NAMES,
-                ResolveNamesRequest.parser(),
+                Rpcs.RESOLVE_NAMES,
                 (rpc, request) -> rpc.reply(read(lists -> lists.resolve(request))));
         routes.add(
-                RpcMethod.WHO_AM_I,
-                WhoAmIRequest.parser(),
+                Rpcs.WHO_AM_I,
                 (rpc, _) -> rpc.reply(read(lists -> lists.whoIs(rpc.peer().identity()))));
     }
 
@@ -135,22 +130,16 @@ public final class PeopleService {
     }
 
     private void list(RpcRequest rpc, ListPeopleRequest request) {
-        var _ =
+        CallAnswers.send(
+                rpc,
                 knowing(request.getList() == PeopleList.LIST_HOSTS)
                         .thenApplyAsync(
                                 _ -> read(lists -> lists.page(request, sessions.holders())),
-                                executor)
-                        .whenComplete(
-                                (page, failure) -> {
-                                    if (failure == null) {
-                                        rpc.reply(page);
-                                    } else {
-                                        fail(rpc, failure);
-                                    }
-                                });
+                                executor));
     }
 
-    private void change(RpcRequest rpc, ChangePeopleRequest request) {
+    private CompletableFuture<ChangePeopleReply> change(
+            RpcRequest rpc, ChangePeopleRequest request) {
         List<MetadataMember> members =
                 group.view().getMembersList().stream()
                         .filter(each -> each.getJoinPort() != 0)
@@ -163,28 +152,14 @@ public final class PeopleService {
                 ChangePeopleReply.newBuilder()
                         .addAllMembers(members)
                         .setAuthority(issuing.authority());
-        var _ =
-                knowing(request.getAction() == PeopleAction.HOST_SET)
-                        .thenComposeAsync(
-                                _ ->
-                                        log.submitSynced(
-                                                new ChangePeopleCommand(
-                                                        request, accountFor(request), nowMs())),
-                                executor)
-                        .thenApplyAsync(_ -> reply.setEndedSessions(onChanged(request)), executor)
-                        .whenComplete(
-                                (_, failure) -> {
-                                    if (failure == null) {
-                                        rpc.reply(reply.build());
-                                    } else if (Futures.cause(failure) instanceof FsException e) {
-                                        rpc.reply(
-                                                reply.setErrno(e.errno().number())
-                                                        .setMessage(String.valueOf(e.getMessage()))
-                                                        .build());
-                                    } else {
-                                        fail(rpc, failure);
-                                    }
-                                });
+        return knowing(request.getAction() == PeopleAction.HOST_SET)
+                .thenComposeAsync(
+                        _ ->
+                                log.submitSynced(
+                                        new ChangePeopleCommand(
+                                                request, accountFor(request), nowMs())),
+                        executor)
+                .thenApplyAsync(_ -> reply.setEndedSessions(onChanged(request)).build(), executor);
     }
 
     private void readKeys(RpcRequest rpc, ReadKeysRequest request) {
@@ -200,11 +175,7 @@ public final class PeopleService {
                                         .build();
                             }));
         } catch (FsException e) {
-            rpc.reply(
-                    ReadKeysReply.newBuilder()
-                            .setErrno(e.errno().number())
-                            .setMessage(String.valueOf(e.getMessage()))
-                            .build());
+            rpc.reply(Rpcs.READ_KEYS.refusal(e));
         }
     }
 
@@ -222,36 +193,26 @@ public final class PeopleService {
                 .toList();
     }
 
-    private void changeKeys(RpcRequest rpc, ChangeKeysRequest request) {
+    private CompletableFuture<ChangeKeysReply> changeKeys(
+            RpcRequest rpc, ChangeKeysRequest request) {
         var command =
                 new ChangeKeysCommand(
                         rpc.peer().identity(),
                         request,
                         new SecureRandom().nextLong(),
                         clock.wallNs());
-        var _ =
-                log.submitSynced(command)
-                        .whenCompleteAsync(
-                                (advanced, failure) -> {
-                                    if (failure == null) {
-                                        if (advanced) {
-                                            issuing.refuseRevoked().run();
-                                        }
-                                        if (request.hasSet()) {
-                                            evictLost();
-                                        }
-                                        rpc.reply(ChangeKeysReply.getDefaultInstance());
-                                    } else if (Futures.cause(failure) instanceof FsException e) {
-                                        rpc.reply(
-                                                ChangeKeysReply.newBuilder()
-                                                        .setErrno(e.errno().number())
-                                                        .setMessage(String.valueOf(e.getMessage()))
-                                                        .build());
-                                    } else {
-                                        fail(rpc, failure);
-                                    }
-                                },
-                                executor);
+        return log.submitSynced(command)
+                .thenApplyAsync(
+                        advanced -> {
+                            if (advanced) {
+                                issuing.refuseRevoked().run();
+                            }
+                            if (request.hasSet()) {
+                                evictLost();
+                            }
+                            return ChangeKeysReply.getDefaultInstance();
+                        },
+                        executor);
     }
 
     private @Nullable String accountFor(ChangePeopleRequest request) {
@@ -298,16 +259,5 @@ public final class PeopleService {
                         });
         lost.forEach(each -> leases.evictNow(each.id(), "it has lost a right"));
         return lost.size();
-    }
-
-    private static void fail(RpcRequest rpc, Throwable failure) {
-        switch (Futures.cause(failure)) {
-            case RpcException e -> rpc.fail(e.status(), String.valueOf(e.getMessage()));
-            case FsException e -> rpc.fail(RpcStatus.REFUSED, String.valueOf(e.getMessage()));
-            case Throwable e -> {
-                LOG.warn("{} failed: {}", rpc.method(), e.toString());
-                rpc.fail(RpcStatus.UNREACHABLE, "the log does not commit");
-            }
-        }
     }
 }

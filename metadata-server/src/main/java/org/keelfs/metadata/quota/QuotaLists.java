@@ -13,10 +13,10 @@ import org.keelfs.metadata.log.CallAnswers;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.model.InodeId;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.QuotaAccount;
 import org.keelfs.schema.QuotaRow;
 import org.keelfs.schema.QuotaUse;
@@ -47,8 +47,7 @@ public record QuotaLists(MetadataLog log, Executor readers) {
     /** Adds the call that this class answers. */
     public void addTo(RpcRoutes routes) {
         routes.add(
-                RpcMethod.LIST_QUOTAS,
-                ListQuotasRequest.parser(),
+                Rpcs.LIST_QUOTAS,
                 (rpc, request) ->
                         CallAnswers.send(
                                 rpc,

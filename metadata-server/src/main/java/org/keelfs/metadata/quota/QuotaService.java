@@ -5,8 +5,6 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.keelfs.access.SessionPermissions;
 import org.keelfs.base.Errno;
-import org.keelfs.base.FsException;
-import org.keelfs.base.Futures;
 import org.keelfs.metadata.log.CallAnswers;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.service.SessionGate;
@@ -24,6 +22,7 @@ import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.QuotaAccount;
 import org.keelfs.schema.QuotaUse;
@@ -54,13 +53,10 @@ public record QuotaService(
 
     /** Adds the calls that this service answers. */
     public void addTo(RpcRoutes routes) {
-        routes.add(RpcMethod.ROOM, RoomRequest.parser(), this::room);
-        routes.add(RpcMethod.SET_QUOTA, SetQuotaRequest.parser(), this::set);
+        routes.add(Rpcs.ROOM, this::room);
+        CallAnswers.route(routes, Rpcs.SET_QUOTA, this::set);
         var turns = new QuotaTurns();
-        routes.add(
-                RpcMethod.QUOTA_TURN,
-                QuotaTurnRequest.parser(),
-                (rpc, request) -> turn(rpc, request, turns));
+        routes.add(Rpcs.QUOTA_TURN, (rpc, request) -> turn(rpc, request, turns));
     }
 
     private void turn(RpcRequest rpc, QuotaTurnRequest request, QuotaTurns turns) {
@@ -134,32 +130,18 @@ public record QuotaService(
      * A new quota is recorded twice. The second record has the usage with all that mounts had
      * accepted before they heard of it.
      */
-    private void set(RpcRequest rpc, SetQuotaRequest request) {
+    private CompletableFuture<SetQuotaReply> set(RpcRequest rpc, SetQuotaRequest request) {
         var command = new SetQuotaCommand(request);
-        var _ =
-                context.log()
-                        .submitSynced(command)
-                        .thenComposeAsync(this::tellMounts, context.executor())
-                        .thenComposeAsync(
-                                _ ->
-                                        request.getRemove()
-                                                ? CompletableFuture.completedFuture(0)
-                                                : context.log().submitSynced(command),
-                                context.executor())
-                        .whenComplete(
-                                (_, failure) -> {
-                                    if (failure == null) {
-                                        rpc.reply(SetQuotaReply.getDefaultInstance());
-                                    } else if (Futures.cause(failure) instanceof FsException e) {
-                                        rpc.reply(
-                                                SetQuotaReply.newBuilder()
-                                                        .setErrno(e.errno().number())
-                                                        .setMessage(String.valueOf(e.getMessage()))
-                                                        .build());
-                                    } else {
-                                        CallAnswers.fail(rpc, failure);
-                                    }
-                                });
+        return context.log()
+                .submitSynced(command)
+                .thenComposeAsync(this::tellMounts, context.executor())
+                .thenComposeAsync(
+                        _ ->
+                                request.getRemove()
+                                        ? CompletableFuture.completedFuture(0)
+                                        : context.log().submitSynced(command),
+                        context.executor())
+                .thenApply(_ -> SetQuotaReply.getDefaultInstance());
     }
 
     private CompletableFuture<Void> tellMounts(int volume) {

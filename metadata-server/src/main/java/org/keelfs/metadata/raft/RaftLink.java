@@ -32,12 +32,11 @@ import org.keelfs.replication.RoundTrips;
 import org.keelfs.rpc.RpcAuthority;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcConfig;
-import org.keelfs.rpc.RpcMethod;
-import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcServer;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.RpcTransport;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 import org.keelfs.wire.proto.MetadataProto.RaftReply;
@@ -238,8 +237,7 @@ public final class RaftLink implements RaftServerRpc {
         try {
             RaftReply answer =
                     clients.computeIfAbsent(peer.getAddress(), _ -> connect(peer))
-                            .call(RpcMethod.RAFT, request, timeoutMs)
-                            .thenApply(RaftLink::decode)
+                            .call(Rpcs.RAFT, request, timeoutMs)
                             .get();
             if (answer.getDiskHangs()) {
                 onHeard(header, answer, 0);
@@ -257,14 +255,6 @@ public final class RaftLink implements RaftServerRpc {
     private RpcClient connect(RaftPeer peer) {
         MetadataMember member = RaftPeers.member(peer);
         return transport.connectToMember(member.getName(), member.getHost(), member.getRaftPort());
-    }
-
-    private static RaftReply decode(RpcReply reply) {
-        try {
-            return reply.decode(RaftReply.parser());
-        } finally {
-            reply.release();
-        }
     }
 
     @Override

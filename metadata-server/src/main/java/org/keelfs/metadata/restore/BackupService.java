@@ -17,11 +17,11 @@ import org.keelfs.backup.BackupFile;
 import org.keelfs.base.FileTrees;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.MetadataProto.BackupReply;
 import org.keelfs.wire.proto.MetadataProto.BackupRequest;
 import org.slf4j.Logger;
@@ -73,7 +73,7 @@ public final class BackupService implements AutoCloseable {
 
     /** Adds the call that this service answers. */
     public void addTo(RpcRoutes routes) {
-        routes.add(RpcMethod.BACKUP, BackupRequest.parser(), this::onRequest);
+        routes.add(Rpcs.BACKUP, this::onRequest);
     }
 
     private void onRequest(RpcRequest rpc, BackupRequest request) {

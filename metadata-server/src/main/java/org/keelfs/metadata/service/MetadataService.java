@@ -1,51 +1,24 @@
 package org.keelfs.metadata.service;
 
-import java.util.Set;
 import java.util.concurrent.Executor;
 import org.keelfs.base.FsException;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.log.CallAnswers;
 import org.keelfs.metadata.nodes.NodeArrival;
 import org.keelfs.metadata.restore.LogMarks;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcHandler;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 
 /**
  * Takes all calls. They run one after another on the service's executor, which owns all state in
  * memory. The transport has already checked the role of the caller.
  */
 public final class MetadataService implements RpcHandler {
-    /**
-     * Only the nodes can tell that the database is an older copy. Until then a session or a layout
-     * could get a number that was used, and the caller of an order may be revoked.
-     */
-    private static final Set<RpcMethod> WAIT_FOR_NODES =
-            Set.of(
-                    RpcMethod.OPEN_SESSION,
-                    RpcMethod.LAYOUT,
-                    RpcMethod.OPEN_PACK,
-                    RpcMethod.BEGIN_PACK,
-                    RpcMethod.SNAPSHOT,
-                    RpcMethod.INVITE,
-                    RpcMethod.BACKUP,
-                    RpcMethod.AUDIT_VERIFY,
-                    RpcMethod.REVOKE,
-                    RpcMethod.CHANGE_PEOPLE,
-                    RpcMethod.READ_KEYS,
-                    RpcMethod.CHANGE_KEYS,
-                    RpcMethod.VOLUME_PASSWD,
-                    RpcMethod.VOLUME_REMOVE,
-                    RpcMethod.REMOVE_NODE,
-                    RpcMethod.EVICT_SESSION,
-                    RpcMethod.CHANGE_NODE);
-
-    /** These calls report on the nodes, also on those that are dead. */
-    private static final Set<RpcMethod> REPORTS = Set.of(RpcMethod.STATUS, RpcMethod.FSCK);
-
     private final Executor executor;
     private final RpcRoutes routes;
     private final LeaseDriver leases;
@@ -70,12 +43,13 @@ public final class MetadataService implements RpcHandler {
         Runnable handling = routes.decoded(rpc);
         executor.execute(
                 () -> {
-                    boolean needsNodes = WAIT_FOR_NODES.contains(rpc.method());
+                    Rpc<?, ?> type = Rpcs.of(rpc.method());
+                    boolean needsNodes = type.has(Rpc.Trait.WAITS_FOR_NODES);
                     if (needsNodes && !marks.hasHeardMost()) {
                         rpc.fail(
                                 RpcStatus.BUSY,
                                 "the metadata server has started, and waits for the storage nodes");
-                    } else if (needsNodes || REPORTS.contains(rpc.method())) {
+                    } else if (needsNodes || type.has(Rpc.Trait.REPORTS_ON_NODES)) {
                         arrival.after(() -> handle(rpc, handling));
                     } else {
                         handle(rpc, handling);

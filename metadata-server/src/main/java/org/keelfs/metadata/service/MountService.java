@@ -1,7 +1,6 @@
 package org.keelfs.metadata.service;
 
-import com.google.protobuf.MessageLite;
-import com.google.protobuf.Parser;
+import com.google.protobuf.Message;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -19,24 +18,22 @@ import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.namespace.NamespaceReads;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeaseRequest;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeasesRequest;
-import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.GetInodeRequest;
 import org.keelfs.wire.proto.MetadataProto.LayoutReply;
 import org.keelfs.wire.proto.MetadataProto.LayoutRequest;
 import org.keelfs.wire.proto.MetadataProto.LayoutWant;
 import org.keelfs.wire.proto.MetadataProto.LockRequest;
 import org.keelfs.wire.proto.MetadataProto.LookupRequest;
-import org.keelfs.wire.proto.MetadataProto.OpenSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.ReadDirectoryRequest;
 import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesRequest;
-import org.keelfs.wire.proto.MetadataProto.RenewRequest;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseRequest;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeasesRequest;
 import org.keelfs.wire.proto.MetadataProto.SealedReply;
@@ -66,95 +63,39 @@ public record MountService(
 
     /** Adds the calls that this service answers. */
     public void addTo(RpcRoutes routes) {
-        routes.add(RpcMethod.OPEN_SESSION, OpenSessionRequest.parser(), sessions::open);
-        routes.add(RpcMethod.RENEW, RenewRequest.parser(), sessions::renew);
-        routes.add(RpcMethod.CLOSE_SESSION, CloseSessionRequest.parser(), sessions::close);
-        routes.add(RpcMethod.RECLAIM_LEASES, ReclaimLeasesRequest.parser(), this::reclaim);
+        routes.add(Rpcs.OPEN_SESSION, sessions::open);
+        routes.add(Rpcs.RENEW, sessions::renew);
+        routes.add(Rpcs.CLOSE_SESSION, sessions::close);
+        routes.add(Rpcs.RECLAIM_LEASES, this::reclaim);
         addReads(routes);
         resumes.addTo(routes);
 
-        add(
-                routes,
-                RpcMethod.SUBMIT,
-                SubmitRequest.parser(),
-                SubmitRequest::getSession,
-                submits::submit);
+        add(routes, Rpcs.SUBMIT, SubmitRequest::getSession, submits::submit);
 
+        add(routes, Rpcs.RETURN_LEASE, ReturnLeaseRequest::getSession, sessions::returnLease);
+        add(routes, Rpcs.RETURN_LEASES, ReturnLeasesRequest::getSession, sessions::returnLeases);
+        add(routes, Rpcs.LAYOUT, LayoutRequest::getSession, this::layout);
+        add(routes, Rpcs.SEALED, SealedRequest::getSession, this::sealed);
+        routes.add(Rpcs.LOCK, this::lock);
         add(
                 routes,
-                RpcMethod.RETURN_LEASE,
-                ReturnLeaseRequest.parser(),
-                ReturnLeaseRequest::getSession,
-                sessions::returnLease);
-        add(
-                routes,
-                RpcMethod.RETURN_LEASES,
-                ReturnLeasesRequest.parser(),
-                ReturnLeasesRequest::getSession,
-                sessions::returnLeases);
-        add(
-                routes,
-                RpcMethod.LAYOUT,
-                LayoutRequest.parser(),
-                LayoutRequest::getSession,
-                this::layout);
-        add(
-                routes,
-                RpcMethod.SEALED,
-                SealedRequest.parser(),
-                SealedRequest::getSession,
-                this::sealed);
-        routes.add(RpcMethod.LOCK, LockRequest.parser(), this::lock);
-        add(
-                routes,
-                RpcMethod.STATFS,
-                StatfsRequest.parser(),
+                Rpcs.STATFS,
                 StatfsRequest::getSession,
                 (rpc, session, _) -> statfs.accept(rpc, session.volume()));
     }
 
     private void addReads(RpcRoutes routes) {
-        add(
-                routes,
-                RpcMethod.ACQUIRE_LEASE,
-                AcquireLeaseRequest.parser(),
-                AcquireLeaseRequest::getSession,
-                reads::acquire);
-        add(
-                routes,
-                RpcMethod.ACQUIRE_LEASES,
-                AcquireLeasesRequest.parser(),
-                AcquireLeasesRequest::getSession,
-                reads::acquireMany);
-        add(
-                routes,
-                RpcMethod.LOOKUP,
-                LookupRequest.parser(),
-                LookupRequest::getSession,
-                reads::lookup);
-        add(
-                routes,
-                RpcMethod.GET_INODE,
-                GetInodeRequest.parser(),
-                GetInodeRequest::getSession,
-                reads::getInode);
-        add(
-                routes,
-                RpcMethod.READ_DIRECTORY,
-                ReadDirectoryRequest.parser(),
-                ReadDirectoryRequest::getSession,
-                reads::readDirectory);
+        add(routes, Rpcs.ACQUIRE_LEASE, AcquireLeaseRequest::getSession, reads::acquire);
+        add(routes, Rpcs.ACQUIRE_LEASES, AcquireLeasesRequest::getSession, reads::acquireMany);
+        add(routes, Rpcs.LOOKUP, LookupRequest::getSession, reads::lookup);
+        add(routes, Rpcs.GET_INODE, GetInodeRequest::getSession, reads::getInode);
+        add(routes, Rpcs.READ_DIRECTORY, ReadDirectoryRequest::getSession, reads::readDirectory);
     }
 
-    private <M extends MessageLite> void add(
-            RpcRoutes routes,
-            RpcMethod method,
-            Parser<M> parser,
-            ToLongFunction<M> sessionOf,
-            SessionCall<M> call) {
+    private <M extends Message> void add(
+            RpcRoutes routes, Rpc<M, ?> method, ToLongFunction<M> sessionOf, SessionCall<M> call) {
         routes.add(
                 method,
-                parser,
                 (rpc, request) ->
                         call.answer(
                                 rpc,

@@ -29,11 +29,11 @@ import org.keelfs.metrics.Latencies;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.Counter;
 import org.keelfs.schema.NodeRow;
 import org.keelfs.schema.Tables;
@@ -87,10 +87,10 @@ public final class NodeService {
 
     /** Adds the calls that this service answers. */
     public void addTo(RpcRoutes routes) {
-        routes.add(RpcMethod.REGISTER_NODE, RegisterNodeRequest.parser(), this::register);
-        routes.add(RpcMethod.HEARTBEAT, HeartbeatRequest.parser(), this::heartbeat);
-        routes.add(RpcMethod.CHUNK_REPORT, ChunkReportRequest.parser(), this::chunkReport);
-        routes.add(RpcMethod.LOCATE_NODE, LocateNodeRequest.parser(), this::locate);
+        routes.add(Rpcs.REGISTER_NODE, this::register);
+        routes.add(Rpcs.HEARTBEAT, this::heartbeat);
+        routes.add(Rpcs.CHUNK_REPORT, this::chunkReport);
+        routes.add(Rpcs.LOCATE_NODE, this::locate);
     }
 
     private void register(RpcRequest rpc, RegisterNodeRequest request) {

@@ -22,10 +22,10 @@ import org.keelfs.model.SessionId;
 import org.keelfs.namespace.EarlyChunks;
 import org.keelfs.namespace.Suspensions;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.Counter;
 import org.keelfs.schema.InodeRow;
 import org.keelfs.wire.proto.MetadataProto.EvictSessionReply;
@@ -75,9 +75,9 @@ public final class ResumeService {
     }
 
     void addTo(RpcRoutes routes) {
-        routes.add(RpcMethod.BEGIN_RESUME, ResumeRequest.parser(), this::begin);
-        routes.add(RpcMethod.RESUME, ResumeRequest.parser(), this::resume);
-        routes.add(RpcMethod.EVICT_SESSION, EvictSessionRequest.parser(), this::evict);
+        routes.add(Rpcs.BEGIN_RESUME, this::begin);
+        routes.add(Rpcs.RESUME, this::resume);
+        routes.add(Rpcs.EVICT_SESSION, this::evict);
     }
 
     boolean isResuming(Session session) {

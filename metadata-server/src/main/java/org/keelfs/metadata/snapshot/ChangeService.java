@@ -2,10 +2,11 @@ package org.keelfs.metadata.snapshot;
 
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import org.keelfs.metadata.log.CallAnswers;
 import org.keelfs.metadata.log.MetadataLog;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.proto.ChangeProto.DiffReply;
 import org.keelfs.wire.proto.ChangeProto.DiffRequest;
@@ -21,30 +22,8 @@ import org.keelfs.wire.proto.ChangeProto.WatchRequest;
 public record ChangeService(MetadataLog log, Watches watches, Executor readers) {
     /** Adds the calls that this service answers. */
     public void addTo(RpcRoutes routes) {
-        routes.add(
-                RpcMethod.WATCH,
-                WatchRequest.parser(),
-                (rpc, request) ->
-                        SnapshotService.answer(
-                                rpc,
-                                () -> watch(rpc, request),
-                                e ->
-                                        WatchReply.newBuilder()
-                                                .setErrno(e.errno().number())
-                                                .setMessage(String.valueOf(e.getMessage()))
-                                                .build()));
-        routes.add(
-                RpcMethod.DIFF,
-                DiffRequest.parser(),
-                (rpc, request) ->
-                        SnapshotService.answer(
-                                rpc,
-                                () -> diff(rpc, request),
-                                e ->
-                                        DiffReply.newBuilder()
-                                                .setErrno(e.errno().number())
-                                                .setMessage(String.valueOf(e.getMessage()))
-                                                .build()));
+        CallAnswers.route(routes, Rpcs.WATCH, this::watch);
+        CallAnswers.route(routes, Rpcs.DIFF, this::diff);
     }
 
     private VolumeRow managed(RpcRequest rpc, String volume) {

@@ -1,26 +1,21 @@
 package org.keelfs.metadata.snapshot;
 
-import com.google.protobuf.MessageLite;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.function.Function;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.base.Futures;
 import org.keelfs.base.Plural;
+import org.keelfs.metadata.log.CallAnswers;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.people.Accounts;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SectorRun;
-import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
-import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.ScheduleRow;
 import org.keelfs.schema.SnapshotRow;
@@ -33,8 +28,6 @@ import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsRequest;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotReply;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotRequest;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Answers the calls that create, list, delete and schedule snapshots. Confined to the service's
@@ -48,64 +41,14 @@ public record SnapshotService(
         SnapshotDeletions deletions,
         SnapshotScheduler scheduler,
         Executor readers) {
-    private static final Logger LOG = LoggerFactory.getLogger(SnapshotService.class);
 
     /** Mounts that a warning names. */
     private static final int NAMED_MAX = 3;
 
     /** Adds the calls that this service answers. */
     public void addTo(RpcRoutes routes) {
-        routes.add(
-                RpcMethod.SNAPSHOT,
-                SnapshotRequest.parser(),
-                (rpc, request) ->
-                        answer(
-                                rpc,
-                                () -> change(rpc, request),
-                                e ->
-                                        SnapshotReply.newBuilder()
-                                                .setErrno(e.errno().number())
-                                                .setMessage(String.valueOf(e.getMessage()))
-                                                .build()));
-        routes.add(
-                RpcMethod.LIST_SNAPSHOTS,
-                ListSnapshotsRequest.parser(),
-                (rpc, request) ->
-                        answer(
-                                rpc,
-                                () -> list(rpc, request),
-                                e ->
-                                        ListSnapshotsReply.newBuilder()
-                                                .setErrno(e.errno().number())
-                                                .setMessage(String.valueOf(e.getMessage()))
-                                                .build()));
-    }
-
-    /** A refusal is an answer with an errno. */
-    static <M extends MessageLite> void answer(
-            RpcRequest rpc, Supplier<CompletableFuture<M>> call, Function<FsException, M> refusal) {
-        var _ =
-                CompletableFuture.completedFuture(call)
-                        .thenCompose(Supplier::get)
-                        .whenComplete(
-                                (reply, failure) -> {
-                                    if (failure == null) {
-                                        rpc.reply(reply);
-                                        return;
-                                    }
-                                    switch (Futures.cause(failure)) {
-                                        case FsException e -> rpc.reply(refusal.apply(e));
-                                        case RpcException e ->
-                                                rpc.fail(
-                                                        e.status(), String.valueOf(e.getMessage()));
-                                        case Throwable e -> {
-                                            LOG.warn("{} failed: {}", rpc.method(), e.toString());
-                                            rpc.fail(
-                                                    RpcStatus.UNREACHABLE,
-                                                    "the log does not commit");
-                                        }
-                                    }
-                                });
+        CallAnswers.route(routes, Rpcs.SNAPSHOT, this::change);
+        CallAnswers.route(routes, Rpcs.LIST_SNAPSHOTS, this::list);
     }
 
     /**

@@ -1,28 +1,23 @@
 package org.keelfs.metadata.volume;
 
 import java.util.List;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
 import org.keelfs.base.Clock;
-import org.keelfs.base.FsException;
-import org.keelfs.base.Futures;
 import org.keelfs.base.Plural;
 import org.keelfs.metadata.lease.LeaseDriver;
+import org.keelfs.metadata.log.CallAnswers;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.namespace.VolumeRemovals;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
-import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.RemovedVolumeRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.proto.VolumesProto.VolumeChangeReply;
-import org.keelfs.wire.proto.VolumesProto.VolumePasswdRequest;
-import org.keelfs.wire.proto.VolumesProto.VolumeRemoveRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -66,16 +61,14 @@ public final class VolumeService {
     /** Adds the calls that this service answers. */
     public void addTo(RpcRoutes routes) {
         routes.add(
-                RpcMethod.VOLUME_PASSWD,
-                VolumePasswdRequest.parser(),
+                Rpcs.VOLUME_PASSWD,
                 (rpc, request) ->
                         answer(
                                 rpc,
                                 new ReplaceKeyringCommand(request),
                                 "Volume '" + request.getName() + "' has a new password"));
         routes.add(
-                RpcMethod.VOLUME_REMOVE,
-                VolumeRemoveRequest.parser(),
+                Rpcs.VOLUME_REMOVE,
                 (rpc, request) ->
                         answer(
                                 rpc,
@@ -89,35 +82,21 @@ public final class VolumeService {
      * done.
      */
     private void answer(RpcRequest rpc, MetadataCommand<Integer> command, String done) {
-        var _ =
+        var applied =
                 log.submit(command)
-                        .handle(
-                                (applied, failure) -> {
-                                    if (failure == null) {
-                                        LOG.info("{}", done);
-                                        return VolumeChangeReply.newBuilder()
-                                                .setEndedInvitations(applied.result())
-                                                .build();
-                                    }
-                                    if (Futures.cause(failure) instanceof FsException e) {
-                                        return VolumeChangeReply.newBuilder()
-                                                .setErrno(e.errno().number())
-                                                .setMessage(String.valueOf(e.getMessage()))
-                                                .build();
-                                    }
-                                    throw new CompletionException(failure);
-                                })
-                        .thenComposeAsync(reply -> log.syncRead().thenApply(_ -> reply), executor)
-                        .whenCompleteAsync(
-                                (reply, failure) -> {
-                                    if (failure == null) {
-                                        rpc.reply(reply);
-                                    } else {
-                                        LOG.warn("{} failed: {}", rpc.method(), failure.toString());
-                                        rpc.fail(RpcStatus.UNREACHABLE, "the log does not commit");
-                                    }
-                                },
-                                executor);
+                        .thenApply(
+                                result -> {
+                                    LOG.info("{}", done);
+                                    return VolumeChangeReply.newBuilder()
+                                            .setEndedInvitations(result.result())
+                                            .build();
+                                });
+        CallAnswers.send(
+                rpc,
+                CallAnswers.orRefusal(Rpcs.VOLUME_REMOVE, applied)
+                        .thenComposeAsync(
+                                reply -> log.syncRead().thenApplyAsync(_ -> reply, executor),
+                                executor));
     }
 
     /** Does one step. Called ten times a second. */

@@ -8,11 +8,14 @@ import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.metadata.store.StoreBudget;
+import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 
 final class CallAnswersTest {
     @Test
@@ -36,5 +39,28 @@ final class CallAnswersTest {
                                 });
         CallAnswers.fail(request, closed);
         assertEquals(List.of(RpcStatus.UNREACHABLE), answers);
+    }
+
+    /** A caller repeats a call that ends with UNREACHABLE. */
+    @Test
+    void aBugIsNeitherARefusalNorAnOutage() {
+        List<Object> answers = new ArrayList<>();
+        var request =
+                (RpcRequest)
+                        Proxy.newProxyInstance(
+                                getClass().getClassLoader(),
+                                new Class<?>[] {RpcRequest.class},
+                                (_, method, arguments) ->
+                                        switch (method.getName()) {
+                                            case "callerName" -> "admin";
+                                            case "method" -> RpcMethod.SNAPSHOT;
+                                            default -> answers.add(arguments[0]);
+                                        });
+        CallAnswers.send(
+                request,
+                CallAnswers.orRefusal(
+                        Rpcs.SNAPSHOT,
+                        CompletableFuture.failedFuture(new IllegalStateException("a bug"))));
+        assertEquals(List.of(RpcStatus.FAILED), answers);
     }
 }

@@ -7,8 +7,7 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcClient;
-import org.keelfs.rpc.RpcMethod;
-import org.keelfs.rpc.RpcReply;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.RelayProto.LocateNodeReply;
 import org.keelfs.wire.proto.RelayProto.LocateNodeRequest;
@@ -64,19 +63,13 @@ public final class NodeDirectory {
     private Located locate(int node, @Nullable NodeClient last) {
         var request = LocateNodeRequest.newBuilder().setNode(node).build();
         var found =
-                server.call(RpcMethod.LOCATE_NODE, request, MessageLimits.FORWARD_MS / 2)
+                server.call(Rpcs.LOCATE_NODE, request, MessageLimits.FORWARD_MS / 2)
                         .<@Nullable NodeClient>thenApply(reply -> clientOf(reply, last))
                         .exceptionally(_ -> last);
         return new Located(found, System.nanoTime());
     }
 
-    private NodeClient clientOf(RpcReply reply, @Nullable NodeClient last) {
-        LocateNodeReply address;
-        try {
-            address = reply.decode(LocateNodeReply.parser());
-        } finally {
-            reply.release();
-        }
+    private NodeClient clientOf(LocateNodeReply address, @Nullable NodeClient last) {
         if (last != null) {
             if (last.address.equals(address)) {
                 return last;

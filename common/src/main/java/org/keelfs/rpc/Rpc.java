@@ -1,0 +1,101 @@
+package org.keelfs.rpc;
+
+import com.google.protobuf.Message;
+import com.google.protobuf.Parser;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+
+/**
+ * One kind of call. {@link Rpcs} has all of them. Immutable.
+ *
+ * <p>The messages are named by their classes, so that a short command initializes only those that
+ * it sends.
+ *
+ * @param <Q> the request
+ * @param <R> the reply
+ */
+public record Rpc<Q extends Message, R extends Message>(
+        RpcMethod method, Class<Q> request, Class<R> reply, Set<Trait> traits) {
+    private static final ClassValue<Message> DEFAULTS =
+            new ClassValue<>() {
+                @Override
+                protected Message computeValue(Class<?> type) {
+                    return (Message) invoke(type, null, "getDefaultInstance");
+                }
+            };
+
+    /** How the metadata server treats a call. */
+    public enum Trait {
+        /**
+         * The audit log has no entry for the call itself. Its commands and refusals may have one.
+         */
+        ROUTINE,
+        /**
+         * The answer is BUSY until most nodes have registered. Only they can tell that the database
+         * is an older copy, in which a number may be used again, or a revocation is missing.
+         */
+        WAITS_FOR_NODES,
+        /** The reply describes the nodes. So the call waits briefly for them after a start. */
+        REPORTS_ON_NODES
+    }
+
+    /** Whether the server treats the call in this way. */
+    public boolean has(Trait trait) {
+        return traits.contains(trait);
+    }
+
+    Parser<Q> requestParser() {
+        return parserOf(request);
+    }
+
+    /** Decodes the bodies of replies. */
+    public Parser<R> replyParser() {
+        return parserOf(reply);
+    }
+
+    /**
+     * The reply that carries a refusal. Its type must have the fields {@code errno} and {@code
+     * message}.
+     */
+    public R refusal(FsException refused) {
+        Message.Builder builder = DEFAULTS.get(reply).newBuilderForType();
+        var type = builder.getDescriptorForType();
+        builder.setField(type.findFieldByName("errno"), refused.errno().number());
+        builder.setField(type.findFieldByName("message"), String.valueOf(refused.getMessage()));
+        return reply.cast(builder.build());
+    }
+
+    /**
+     * Returns the reply, unless it is a {@link #refusal}.
+     *
+     * @throws FsException with the errno and the message of the refusal
+     */
+    public R orThrow(R answer) {
+        if (invoke(reply, answer, "getErrno") instanceof Integer number && number != 0) {
+            Errno errno = Errno.of(number);
+            var message = (String) invoke(reply, answer, "getMessage");
+            throw new FsException(errno, message.isEmpty() ? errno.name() : message);
+        }
+        return answer;
+    }
+
+    @SuppressWarnings("unchecked") // A generated message has a parser of its own type.
+    private static <M extends Message> Parser<M> parserOf(Class<M> type) {
+        return (Parser<M>) DEFAULTS.get(type).getParserForType();
+    }
+
+    private static Object invoke(Class<?> type, @Nullable Message message, String getter) {
+        try {
+            return type.getMethod(getter).invoke(message);
+        } catch (ReflectiveOperationException e) {
+            throw new IllegalArgumentException(type + " has no " + getter, e);
+        }
+    }
+
+    @Override
+    public String toString() {
+        return method.name();
+    }
+}
