@@ -56,7 +56,7 @@ record PackedUpload(VolumeSession session, Packer packer, PackOptions options) {
 
     /** The server takes a pack only within the size that it knows. A quota refuses here. */
     private void extend(InodeId inode, long handle, long size) {
-        var change = new AttributeChange(null, null, null, size, null, null, null, handle, false);
+        var change = AttributeChange.ofSize(size, handle);
         var _ = session.fileSystem().setAttributes(session.call(), inode, change);
         session.fileSystem().fsync(session.call(), inode, handle, false);
     }

@@ -82,12 +82,12 @@ public final class PutCommand implements Callable<Integer> {
             try {
                 if (form == null) {
                     session.files()
-                            .write(
+                            .createAtomically(
                                     name,
                                     mode(),
-                                    (inode, handle) ->
+                                    created ->
                                             session.files()
-                                                    .copy(from, inode, handle, progress::onCopied));
+                                                    .copy(from, created, progress::onCopied));
                 } else {
                     writePacked(session, form, from, progress);
                 }
@@ -131,11 +131,15 @@ public final class PutCommand implements Callable<Integer> {
             packer.requireNodes(form.code());
             var upload = new PackedUpload(session, packer, form);
             session.files()
-                    .write(
+                    .createAtomically(
                             name,
                             mode(),
-                            (inode, handle) ->
-                                    upload.copy(from, inode, handle, progress::onCopied));
+                            created ->
+                                    upload.copy(
+                                            from,
+                                            created.inode(),
+                                            created.handle(),
+                                            progress::onCopied));
         }
     }
 

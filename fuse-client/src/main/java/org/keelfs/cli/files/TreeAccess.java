@@ -1,9 +1,7 @@
 package org.keelfs.cli.files;
 
-import java.util.ArrayDeque;
 import java.util.Arrays;
-import java.util.Deque;
-import java.util.List;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
@@ -11,6 +9,8 @@ import org.keelfs.base.FsException;
 import org.keelfs.cli.session.VolumeSession;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileSystem;
+import org.keelfs.client.volume.EntryPath;
+import org.keelfs.client.volume.TreeWalk;
 import org.keelfs.client.volume.VolumeFiles;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
@@ -34,8 +34,6 @@ final class TreeAccess {
     private interface AclChange {
         Acl of(Acl before, Attributes inode);
     }
-
-    private record Visit(String path, Attributes inode) {}
 
     TreeAccess(VolumeSession session) {
         this.files = session.fileSystem();
@@ -109,40 +107,19 @@ final class TreeAccess {
         Attributes top = paths.attributes(path);
         FsException.require(
                 top.type() != FileType.SYMLINK, Errno.EINVAL, path + " is a symbolic link");
-        var waiting = new ArrayDeque<Visit>(List.of(new Visit(path, top)));
-        while (!waiting.isEmpty()) {
-            Visit at = waiting.pop();
-            attempt(at, () -> apply(at.inode, change), onRefused);
-            if (at.inode.isDirectory()) {
-                attempt(at, () -> addEntries(at, waiting), onRefused);
+        BiConsumer<EntryPath, FsException> onFailure =
+                (at, e) -> TreeWalk.skipIfRefused(e, () -> onRefused.accept(at.below(path)));
+        TreeWalk walk = paths.volume().walk(top, onFailure);
+        while (walk.next() instanceof TreeWalk.Visit(EntryPath at, Attributes entry)) {
+            try {
+                if (entry.type() != FileType.SYMLINK) {
+                    apply(entry, change);
+                }
+            } catch (FsException e) {
+                onFailure.accept(at, e);
             }
         }
         files.fsyncDirectory(call, InodeId.ROOT, 0, false);
-    }
-
-    private static void attempt(Visit at, Runnable step, Consumer<String> onRefused) {
-        try {
-            step.run();
-        } catch (FsException e) {
-            switch (e.errno()) {
-                case EACCES, EPERM -> onRefused.accept(at.path);
-                case ENOENT, ESTALE -> {} // The inode was removed meanwhile.
-                default -> throw e;
-            }
-        }
-    }
-
-    private void addEntries(Visit directory, Deque<Visit> waiting) {
-        String prefix = directory.path.endsWith("/") ? directory.path : directory.path + "/";
-        for (Name name : paths.names(directory.inode.inode())) {
-            Attributes entry = paths.lookup(directory.inode.inode(), name);
-            if (entry != null) {
-                files.forget(entry.inode(), 1);
-                if (entry.type() != FileType.SYMLINK) {
-                    waiting.push(new Visit(prefix + name, entry));
-                }
-            }
-        }
     }
 
     private void apply(Attributes listed, AclChange change) {

@@ -1,7 +1,5 @@
 package org.keelfs.cli.pack;
 
-import java.util.ArrayDeque;
-import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.function.BiConsumer;
@@ -11,13 +9,12 @@ import org.keelfs.base.BoundedMap;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.cli.session.VolumeSession;
-import org.keelfs.client.api.FileSystem;
-import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.pack.Packer;
+import org.keelfs.client.volume.EntryPath;
+import org.keelfs.client.volume.TreeWalk;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
-import org.keelfs.model.Name;
 
 /**
  * Visits the regular files of trees, a file with hard links once. It keeps one page of names for
@@ -30,8 +27,6 @@ final class FileWalk {
      */
     static final Map<String, String> SETTINGS = Map.of("noatime", "true", "inodes-max", "20000");
 
-    private static final int PAGE_NAMES = 256;
-
     /** The most that the server names in one answer. */
     private static final int PAGE_CHUNKS = 1_024;
 
@@ -39,29 +34,16 @@ final class FileWalk {
     private static final int LINKED_FILES_MAX = 250_000;
 
     private final VolumeSession session;
-    private final FileSystem files;
+
     private final Consumer<String> onRefused;
     private final Map<InodeId, Boolean> linked = BoundedMap.lru(LINKED_FILES_MAX);
-
-    /** A directory that is being listed. */
-    private static final class Listing {
-        final String prefix;
-        final InodeId inode;
-        final Deque<Name> page = new ArrayDeque<>();
-        long position;
-
-        Listing(String path, InodeId inode) {
-            this.prefix = path.equals("/") ? path : path + "/";
-            this.inode = inode;
-        }
-    }
 
     /**
      * @param onRefused gets each directory that the user may not list or search
      */
     FileWalk(VolumeSession session, Consumer<String> onRefused) {
         this.session = session;
-        this.files = session.fileSystem();
+
         this.onRefused = onRefused;
     }
 
@@ -92,81 +74,19 @@ final class FileWalk {
 
     /** Gives each file at or below a path to the visitor, with its path. */
     void visit(String path, Attributes top, BiConsumer<String, Attributes> visitor) {
-        var levels = new ArrayDeque<Listing>();
-        enter(path, top, levels, visitor);
-        while (!levels.isEmpty()) {
-            Listing directory = levels.getFirst();
-            if (!step(directory, levels, visitor)) {
-                levels.pop();
+        TreeWalk walk =
+                session.files()
+                        .volume()
+                        .walk(
+                                top,
+                                (at, e) ->
+                                        TreeWalk.skipIfRefused(
+                                                e, () -> onRefused.accept(at.below(path))));
+        while (walk.next() instanceof TreeWalk.Visit(EntryPath at, Attributes file)) {
+            if (file.isRegular()
+                    && (file.linkCount() < 2 || linked.put(file.inode(), true) == null)) {
+                visitor.accept(at.below(path), file);
             }
-        }
-    }
-
-    private void enter(
-            String path,
-            Attributes inode,
-            Deque<Listing> levels,
-            BiConsumer<String, Attributes> visitor) {
-        if (inode.isDirectory()) {
-            levels.push(new Listing(path, inode.inode()));
-        } else if (inode.isRegular()
-                && (inode.linkCount() < 2 || linked.put(inode.inode(), true) == null)) {
-            visitor.accept(path, inode);
-        }
-    }
-
-    /** Takes the next entry. Returns false at the end of the directory. */
-    private boolean step(
-            Listing directory, Deque<Listing> levels, BiConsumer<String, Attributes> visitor) {
-        Name name;
-        Attributes entry;
-        try {
-            if (directory.page.isEmpty()) {
-                readPage(directory);
-            }
-            name = directory.page.poll();
-            if (name == null) {
-                return false;
-            }
-            entry =
-                    name.equals(Name.of(".")) || name.equals(Name.of(".."))
-                            ? null
-                            : session.files().lookup(directory.inode, name);
-        } catch (FsException e) {
-            switch (e.errno()) {
-                case EACCES, EPERM -> onRefused.accept(directory.prefix);
-                case ENOENT, ESTALE -> {} // The directory was removed meanwhile.
-                default -> throw e;
-            }
-            return false;
-        }
-        if (entry != null) {
-            files.forget(entry.inode(), 1);
-            enter(directory.prefix + name, entry, levels, visitor);
-        }
-        return true;
-    }
-
-    private void readPage(Listing directory) {
-        long handle =
-                files.openDirectory(session.call(), directory.inode, OpenFlags.READ_ONLY).handle();
-        try {
-            files.readDirectory(
-                    session.call(),
-                    directory.inode,
-                    handle,
-                    directory.position,
-                    false,
-                    (name, _, _, next, _) -> {
-                        if (directory.page.size() == PAGE_NAMES) {
-                            return false;
-                        }
-                        directory.page.add(name);
-                        directory.position = next;
-                        return true;
-                    });
-        } finally {
-            files.releaseDirectory(session.call(), directory.inode, handle);
         }
     }
 }

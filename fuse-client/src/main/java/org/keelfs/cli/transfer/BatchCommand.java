@@ -22,7 +22,7 @@ import org.keelfs.cli.session.VolumeSession;
 import org.keelfs.client.transfer.NameChange;
 import org.keelfs.client.transfer.TransferReport;
 import org.keelfs.client.volume.EntryPath;
-import org.keelfs.client.volume.VolumeTree;
+import org.keelfs.client.volume.Volume;
 import org.keelfs.model.InodeId;
 import org.keelfs.report.Units;
 import picocli.CommandLine.Command;
@@ -66,8 +66,8 @@ public final class BatchCommand implements Callable<Integer> {
         List<NameChange> changes = read();
         Function<Object, String> jsonLine = json ? JsonOutput.lines() : null;
         long failures = 0;
-        try (var session = options.open("(batch)", VolumeTree.SETTINGS)) {
-            var tree = new VolumeTree(session.fileSystem(), session.call(), InodeId.ROOT);
+        try (var session = options.open("(batch)", Volume.SETTINGS)) {
+            var tree = new Volume(session.fileSystem(), session.call(), InodeId.ROOT);
             for (int from = 0; from < changes.size(); from += GROUP_CHANGES) {
                 List<LineResult> results =
                         changes
@@ -95,7 +95,7 @@ public final class BatchCommand implements Callable<Integer> {
         return ExitCode.OK;
     }
 
-    private static LineResult apply(NameChange change, VolumeTree tree, VolumeSession session) {
+    private static LineResult apply(NameChange change, Volume tree, VolumeSession session) {
         try {
             change.apply(
                     tree,

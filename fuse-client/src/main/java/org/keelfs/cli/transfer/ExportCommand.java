@@ -11,7 +11,7 @@ import org.keelfs.cli.output.TerminalLine;
 import org.keelfs.cli.session.VolumeSession;
 import org.keelfs.client.transfer.SnapshotExport;
 import org.keelfs.client.transfer.TransferReport;
-import org.keelfs.client.volume.VolumeTree;
+import org.keelfs.client.volume.Volume;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -41,7 +41,7 @@ public final class ExportCommand implements Callable<Integer> {
                     ExitCode.USAGE,
                     "standard output is a terminal; send the tar stream to a file or a pipe");
         }
-        try (var session = options.open("(export)", VolumeTree.SETTINGS);
+        try (var session = options.open("(export)", Volume.SETTINGS);
                 var out = new FileOutputStream(java.io.FileDescriptor.out)) {
             var export =
                     new SnapshotExport(

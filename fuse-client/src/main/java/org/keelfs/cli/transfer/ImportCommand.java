@@ -16,8 +16,8 @@ import org.keelfs.cli.session.VolumePath;
 import org.keelfs.cli.session.VolumeSession;
 import org.keelfs.client.transfer.TransferReport;
 import org.keelfs.client.transfer.TreeImport;
+import org.keelfs.client.volume.Volume;
 import org.keelfs.client.volume.VolumeFiles;
-import org.keelfs.client.volume.VolumeTree;
 import org.keelfs.model.Name;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -67,7 +67,7 @@ public final class ImportCommand implements Callable<Integer> {
         Path path = Path.of(source);
         boolean isDirectory = !isInput && Files.isDirectory(path);
         try (InputStream in = isInput || isDirectory ? System.in : Files.newInputStream(path);
-                var session = options.open("(import)", VolumeTree.SETTINGS)) {
+                var session = options.open("(import)", Volume.SETTINGS)) {
             var run =
                     new TreeImport(
                             session.fileSystem(),

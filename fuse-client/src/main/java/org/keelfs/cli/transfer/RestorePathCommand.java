@@ -30,7 +30,7 @@ import org.keelfs.client.transfer.RestoreOrder;
 import org.keelfs.client.transfer.TransferReport;
 import org.keelfs.client.transfer.TreeRestore;
 import org.keelfs.client.volume.EntryPath;
-import org.keelfs.client.volume.VolumeTree;
+import org.keelfs.client.volume.Volume;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
@@ -95,13 +95,13 @@ public final class RestorePathCommand implements Callable<Integer> {
         var report =
                 new TransferReport(
                         line -> System.err.println("keelfs restore: " + line), new TerminalLine());
-        try (var session = options.of(source).open("(restore)", VolumeTree.SETTINGS)) {
+        try (var session = options.of(source).open("(restore)", Volume.SETTINGS)) {
             ListSnapshotsReply snapshots = session.snapshots().list(false);
             SnapshotValue snapshot = VolumeSnapshots.named(snapshots, from);
-            var live = new VolumeTree(session.fileSystem(), session.call(), InodeId.ROOT);
+            var live = new Volume(session.fileSystem(), session.call(), InodeId.ROOT);
             Attributes root = live.get(EntryPath.of(List.of(Name.SNAPSHOTS, Name.of(from))));
             requireSameCluster(source, root);
-            VolumeTree old = live.below(root.inode());
+            Volume old = live.below(root.inode());
             boolean exists = check(old, source, live, target);
             SnapshotValue undo =
                     snapshots.getMayManage() ? takeUndo(session, target, exists) : null;
@@ -148,7 +148,7 @@ public final class RestorePathCommand implements Callable<Integer> {
     }
 
     /** Refuses a bad order before anything changes. Returns whether the target exists. */
-    private boolean check(VolumeTree old, VolumePath source, VolumeTree live, VolumePath target) {
+    private boolean check(Volume old, VolumePath source, Volume live, VolumePath target) {
         Attributes then = old.find(EntryPath.of(source.names()));
         if (then == null) {
             throw new CliException(

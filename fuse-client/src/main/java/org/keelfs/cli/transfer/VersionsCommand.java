@@ -18,7 +18,7 @@ import org.keelfs.cli.session.VolumePath;
 import org.keelfs.cli.session.VolumeSession;
 import org.keelfs.client.transfer.FileComparison;
 import org.keelfs.client.volume.EntryPath;
-import org.keelfs.client.volume.VolumeTree;
+import org.keelfs.client.volume.Volume;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
@@ -60,7 +60,7 @@ public final class VersionsCommand implements Callable<Integer> {
     public Integer call() throws IOException {
         VolumePath path = VolumePath.parse(file);
         List<ListedVersion> versions;
-        try (var session = options.of(path).open("(versions)", VolumeTree.SETTINGS)) {
+        try (var session = options.of(path).open("(versions)", Volume.SETTINGS)) {
             versions = list(session, EntryPath.of(path.names()));
         }
         if (versions.isEmpty()) {
@@ -88,7 +88,7 @@ public final class VersionsCommand implements Callable<Integer> {
     }
 
     private static List<ListedVersion> list(VolumeSession session, EntryPath path) {
-        var tree = new VolumeTree(session.fileSystem(), session.call(), InodeId.ROOT);
+        var tree = new Volume(session.fileSystem(), session.call(), InodeId.ROOT);
         var comparison = new FileComparison(tree, session.chunkMaps());
         var names = new ArrayList<@Nullable String>();
         session.snapshots().list(false).getSnapshotsList().stream()
@@ -136,7 +136,7 @@ public final class VersionsCommand implements Callable<Integer> {
         return versions;
     }
 
-    private static @Nullable Attributes find(VolumeTree tree, EntryPath path) {
+    private static @Nullable Attributes find(Volume tree, EntryPath path) {
         try {
             return tree.find(path);
         } catch (FsException e) {

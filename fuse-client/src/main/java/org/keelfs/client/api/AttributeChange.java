@@ -32,6 +32,21 @@ public record AttributeChange(
     public static final AttributeChange KILL_SUIDGID =
             new AttributeChange(null, null, null, null, null, null, null, 0, true);
 
+    /** Sets the size in bytes: ftruncate(2), or truncate(2) with the handle 0. */
+    public static AttributeChange ofSize(long size, long handle) {
+        return new AttributeChange(null, null, null, size, null, null, null, handle, false);
+    }
+
+    /** Sets the permission bits: chmod(2). */
+    public static AttributeChange ofMode(int mode) {
+        return new AttributeChange(mode, null, null, null, null, null, null, 0, false);
+    }
+
+    /** Sets the owner and the group: chown(2). Null leaves one as it is. */
+    public static AttributeChange ofOwner(@Nullable Integer uid, @Nullable Integer gid) {
+        return new AttributeChange(null, uid, gid, null, null, null, null, 0, false);
+    }
+
     /**
      * Nanoseconds since 1970. A time outside the years 1677 to 2262 becomes the nearest one inside.
      */

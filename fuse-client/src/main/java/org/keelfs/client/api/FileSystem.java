@@ -85,7 +85,8 @@ public interface FileSystem {
             boolean intoPageCache);
 
     /**
-     * Writes all that remains in {@code source}.
+     * Writes what remains in {@code source}, and returns the number of bytes. The write is short at
+     * the end of a quota, and the next one throws EDQUOT.
      *
      * @param flags of the write request: open flags in effect (O_APPEND 0x400, O_SYNC, O_DSYNC,
      *     O_DIRECT)

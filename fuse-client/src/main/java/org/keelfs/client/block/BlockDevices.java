@@ -1,17 +1,18 @@
 package org.keelfs.client.block;
 
 import java.util.List;
-import java.util.function.ObjLongConsumer;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.api.AttributeChange;
 import org.keelfs.client.api.Call;
-import org.keelfs.client.api.Created;
 import org.keelfs.client.api.FileLock;
+import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.api.OpenFlags;
-import org.keelfs.client.rights.CheckedFileSystem;
+import org.keelfs.client.volume.Volume;
+import org.keelfs.client.volume.VolumeFile;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
@@ -29,7 +30,8 @@ public final class BlockDevices {
     private static final int DEVICE_MODE = 0600;
 
     private final BlockParts parts;
-    private final CheckedFileSystem files;
+    private final FileSystem files;
+    private final Volume volume;
     private final Call call;
 
     /**
@@ -39,6 +41,7 @@ public final class BlockDevices {
         this.parts = parts;
         this.files = parts.files();
         this.call = call;
+        this.volume = new Volume(files, call);
     }
 
     /**
@@ -50,11 +53,11 @@ public final class BlockDevices {
         requireSectors(size);
         make(
                 name,
-                (inode, handle) -> {
-                    setSize(inode, handle, size);
-                    files.fsync(call, inode, handle, false);
+                file -> {
+                    file.truncate(size);
+                    file.fsync();
                     if (shared) {
-                        files.setShared(call, inode, true);
+                        parts.checked().setShared(call, file.inode(), true);
                     }
                 });
     }
@@ -62,25 +65,20 @@ public final class BlockDevices {
     /** Makes a single device with the contents that another one has at one moment. */
     public void snapshot(String name, String newName) {
         InodeId source = find(name).inode();
-        make(newName, (inode, _) -> files.cloneFile(call, source, inode));
+        make(newName, file -> parts.checked().cloneFile(call, source, file.inode()));
     }
 
     /** The file has no name until it is whole. So an interrupted command leaves nothing. */
-    private void make(String name, ObjLongConsumer<InodeId> fill) {
+    private void make(String name, Consumer<VolumeFile> fill) {
         Name entry = entry(name);
         InodeId directory = directory();
-        if (lookup(directory, entry) != null) {
+        if (volume.lookup(directory, entry) != null) {
             throw new FsException(Errno.EEXIST, "there is a device " + name + " already");
         }
-        Created created = files.createUnnamed(call, directory, DEVICE_MODE, OpenFlags.READ_WRITE);
-        InodeId inode = created.entry().attributes().inode();
-        long handle = created.opened().handle();
-        try {
-            fill.accept(inode, handle);
-            parts.names().link(call, inode, directory, entry);
-            files.fsync(call, inode, handle, false);
-        } finally {
-            files.release(call, inode, handle, 0, false);
+        try (VolumeFile file = volume.createUnnamed(directory, DEVICE_MODE)) {
+            fill.accept(file);
+            files.link(call, file.inode(), directory, entry);
+            file.fsync();
         }
     }
 
@@ -106,7 +104,7 @@ public final class BlockDevices {
                             + " --single");
         } else {
             try (DeviceLock lock = alone(name, device)) {
-                setSize(lock.inode(), 0, size);
+                setSize(lock.inode(), size);
             }
         }
         sync();
@@ -115,7 +113,7 @@ public final class BlockDevices {
     /** Unlike truncate(2), this cannot undo a larger size that another command has just set. */
     private void grow(Attributes device, long size) {
         if (device.isSharedDevice()) {
-            setSize(device.inode(), 0, size); // The server refuses a smaller size.
+            setSize(device.inode(), size); // The server refuses a smaller size.
         } else if (size > device.size()) {
             long handle = files.open(call, device.inode(), OpenFlags.READ_WRITE).handle();
             try {
@@ -127,13 +125,8 @@ public final class BlockDevices {
         }
     }
 
-    private void setSize(InodeId inode, long handle, long size) {
-        var _ =
-                files.setAttributes(
-                        call,
-                        inode,
-                        new AttributeChange(
-                                null, null, null, size, null, null, null, handle, false));
+    private void setSize(InodeId inode, long size) {
+        var _ = files.setAttributes(call, inode, AttributeChange.ofSize(size, 0));
     }
 
     /** Changes the mode of a device that no host uses. */
@@ -147,14 +140,14 @@ public final class BlockDevices {
                     Errno.EINVAL, "the size of " + name + " is no multiple of 4K; resize it first");
         }
         try (DeviceLock lock = alone(name, device)) {
-            files.setShared(call, lock.inode(), shared);
+            parts.checked().setShared(call, lock.inode(), shared);
         }
     }
 
     /** Removes a device that no host uses. */
     public void remove(String name) {
         try (DeviceLock _ = alone(name, find(name))) {
-            parts.names().unlink(call, directory(), entry(name));
+            files.unlink(call, directory(), entry(name));
             sync();
         }
     }
@@ -194,7 +187,8 @@ public final class BlockDevices {
         Attributes device = find(name);
         // A SHARED epoch lets each host write. A user who may only read gets the device as a plain
         // file.
-        if (device.isSharedDevice() && (!readOnly || files.mayWrite(call, device.inode()))) {
+        if (device.isSharedDevice()
+                && (!readOnly || parts.checked().mayWrite(call, device.inode()))) {
             files.access(call, device.inode(), Modes.READ | Modes.WRITE);
             Supplier<DeviceLock> lock =
                     () -> lock(name, device, OpenFlags.READ_ONLY, FileLock.Type.SHARED);
@@ -241,43 +235,23 @@ public final class BlockDevices {
 
     private @Nullable Attributes findOrNull(String name) {
         Name entry = entry(name);
-        Attributes directory = lookup(InodeId.ROOT, Name.of(DeviceNames.DIRECTORY));
+        Attributes directory = volume.lookup(InodeId.ROOT, Name.of(DeviceNames.DIRECTORY));
         Attributes device =
                 directory == null || !directory.isDirectory()
                         ? null
-                        : lookup(directory.inode(), entry);
+                        : volume.lookup(directory.inode(), entry);
         return device == null || !device.isRegular() ? null : device;
     }
 
     /** Makes the directory if need be. */
     private InodeId directory() {
         Name name = Name.of(DeviceNames.DIRECTORY);
-        if (lookup(InodeId.ROOT, name) == null) {
-            try {
-                var _ = parts.names().makeDirectory(call, InodeId.ROOT, name, DIRECTORY_MODE);
-            } catch (FsException e) {
-                if (e.errno() != Errno.EEXIST) {
-                    throw e;
-                }
-            }
-        }
-        Attributes directory = parts.names().lookup(call, InodeId.ROOT, name).attributes();
+        Attributes directory = volume.findOrMakeDirectory(InodeId.ROOT, name, DIRECTORY_MODE);
         if (!directory.isDirectory()) {
             throw new FsException(
                     Errno.ENOTDIR, "/" + DeviceNames.DIRECTORY + " of the volume is no directory");
         }
         return directory.inode();
-    }
-
-    private @Nullable Attributes lookup(InodeId parent, Name name) {
-        try {
-            return parts.names().lookup(call, parent, name).attributes();
-        } catch (FsException e) {
-            if (e.errno() != Errno.ENOENT) {
-                throw e;
-            }
-            return null;
-        }
     }
 
     private void sync() {

@@ -11,12 +11,13 @@ import org.keelfs.crypto.VolumeKeys;
 /**
  * The parts of a client that block devices use.
  *
- * @param names the same files, for calls with a name: a private volume encrypts it
+ * @param files the file system with all decorators of a mount
+ * @param checked its inner part, for the operations that {@link FileSystem} lacks
  * @param workers runs tasks that wait, each on a thread of its own
  */
 public record BlockParts(
-        CheckedFileSystem files,
-        FileSystem names,
+        FileSystem files,
+        CheckedFileSystem checked,
         MetadataSession session,
         FileLocks locks,
         ChunkIo io,

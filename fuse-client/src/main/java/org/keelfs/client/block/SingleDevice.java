@@ -9,6 +9,7 @@ import org.keelfs.client.api.BlockDevice;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.api.OpenFlags;
+import org.keelfs.client.volume.VolumeFile;
 import org.keelfs.model.SectorRun;
 
 /** A device of one host: a file, with its lease, cache and write buffer. */
@@ -60,17 +61,9 @@ final class SingleDevice implements BlockDevice, Attachment {
 
     @Override
     public void write(long offset, ByteBuffer source) {
+        var file = new VolumeFile(files, call, lock.inode(), lock.handle());
         for (int done = 0; done < source.remaining(); done += PIECE_BYTES) {
-            int _ =
-                    files.write(
-                            call,
-                            lock.inode(),
-                            lock.handle(),
-                            offset + done,
-                            piece(source, done),
-                            OpenFlags.READ_WRITE,
-                            false,
-                            false);
+            file.writeFully(offset + done, piece(source, done));
         }
     }
 

@@ -37,6 +37,7 @@ import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.meta.RestartedServer;
 import org.keelfs.client.meta.SessionConfig;
 import org.keelfs.client.meta.SessionListener;
+import org.keelfs.client.names.EncryptedFileSystem;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.client.pack.ChunkMapComparison;
 import org.keelfs.client.pack.Packer;
@@ -44,6 +45,7 @@ import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.client.quorum.NodeConnections;
 import org.keelfs.client.quorum.QuorumConfig;
 import org.keelfs.client.rights.CheckedFileSystem;
+import org.keelfs.client.rights.ReadOnlySnapshots;
 import org.keelfs.client.vfs.Vfs;
 import org.keelfs.client.vfs.VfsOptions;
 import org.keelfs.config.TlsFiles;
@@ -303,14 +305,7 @@ public final class ClientStack implements AutoCloseable {
     }
 
     private BlockParts newBlockParts(ChunkIo io) {
-        return new BlockParts(
-                checked,
-                plainNames.above(checked, vfs),
-                session,
-                locks,
-                io,
-                keeper.keys(),
-                blocking);
+        return new BlockParts(decorated(), checked, session, locks, io, keeper.keys(), blocking);
     }
 
     private void serveMetrics() {
@@ -423,8 +418,18 @@ public final class ClientStack implements AutoCloseable {
         return data.statistics().writeBackSteps();
     }
 
+    /** The file system for mounts, commands and block devices. It takes plain names. */
     public FileSystem fileSystem() {
-        return plainNames.above(new AuditedFileSystem(checked, accesses, vfs::in), vfs);
+        return blockParts.files();
+    }
+
+    /** The decorators around the checks of rights, from the inside out. */
+    private FileSystem decorated() {
+        var audited = new AuditedFileSystem(checked, accesses, vfs::in);
+        var guarded = new ReadOnlySnapshots(audited, vfs::in);
+        return keeper.keys().isPrivate()
+                ? new EncryptedFileSystem(guarded, keeper.keys(), vfs::in)
+                : guarded;
     }
 
     /** Passes events of the session on to the parts. */

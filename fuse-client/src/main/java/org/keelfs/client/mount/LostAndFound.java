@@ -20,12 +20,11 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.Printable;
 import org.keelfs.client.api.AttributeChange;
 import org.keelfs.client.api.Call;
-import org.keelfs.client.api.Created;
-import org.keelfs.client.api.Entry;
 import org.keelfs.client.api.FileSystem;
-import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.vfs.LostFiles;
+import org.keelfs.client.volume.Volume;
+import org.keelfs.client.volume.VolumeFile;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
@@ -157,11 +156,10 @@ final class LostAndFound {
             evicted = file.time();
         }
         Place place = place(call, file.inode());
-        Created created = files.createUnnamed(call, place.inode, FILE_MODE, OpenFlags.WRITE_ONLY);
-        InodeId inode = created.entry().attributes().inode();
-        long handle = created.opened().handle();
-        try {
-            file.sectors().forEach((offset, bytes) -> write(call, inode, handle, offset, bytes));
+        try (VolumeFile kept = new Volume(files, call).createUnnamed(place.inode, FILE_MODE)) {
+            InodeId inode = kept.inode();
+            file.sectors()
+                    .forEach((offset, bytes) -> kept.writeFully(offset, ByteBuffer.wrap(bytes)));
             files.setXattr(call, inode, PATH, path.getBytes(StandardCharsets.UTF_8), 0, false);
             files.setXattr(
                     call,
@@ -170,15 +168,13 @@ final class LostAndFound {
                     ranges(file.sectors()).getBytes(StandardCharsets.US_ASCII),
                     0,
                     false);
-            files.fsync(call, inode, handle, false);
+            kept.fsync();
             if (file.known() instanceof Attributes old && !files.rights().isLimited()) {
                 giveToOwner(call, inode, old);
             }
             Name name = link(call, inode, place.inode, name(file.inode(), path));
             files.fsyncDirectory(call, place.inode, 0, false);
             return place.path + "/" + name;
-        } finally {
-            files.release(call, inode, handle, 0, false);
         }
     }
 
@@ -243,58 +239,20 @@ final class LostAndFound {
     /** Finds or makes a directory. */
     private Place directory(Call call, Place parent, String text) {
         Name name = Name.of(text);
-        Entry entry;
         try {
-            entry = files.lookup(call, parent.inode, name);
-        } catch (FsException e) {
-            if (e.errno() != Errno.ENOENT) {
-                throw e;
-            }
-            entry = makeDirectory(call, parent.inode, name);
-        }
-        FsException.require(
-                entry.attributes().isDirectory(), Errno.ENOTDIR, text + " is no directory");
-        return new Place(entry.attributes().inode(), parent.path + "/" + text);
-    }
-
-    private Entry makeDirectory(Call call, InodeId parent, Name name) {
-        try {
-            return files.makeDirectory(call, parent, name, DIRECTORY_MODE);
-        } catch (FsException e) {
-            if (e.errno() != Errno.EEXIST) {
-                throw e;
-            }
-            return files.lookup(call, parent, name);
+            Attributes found =
+                    new Volume(files, call).findOrMakeDirectory(parent.inode, name, DIRECTORY_MODE);
+            FsException.require(found.isDirectory(), Errno.ENOTDIR, text + " is no directory");
+            return new Place(found.inode(), parent.path + "/" + text);
         } finally {
-            tellKernel(parent, name);
-        }
-    }
-
-    private void write(Call call, InodeId inode, long handle, long offset, byte[] bytes) {
-        // A write is short at the end of a quota. The next one throws.
-        for (int done = 0; done < bytes.length; ) {
-            done +=
-                    files.write(
-                            call,
-                            inode,
-                            handle,
-                            offset + done,
-                            ByteBuffer.wrap(bytes, done, bytes.length - done).slice(),
-                            OpenFlags.WRITE_ONLY,
-                            false,
-                            false);
+            tellKernel(parent.inode, name);
         }
     }
 
     /** A file that exceeds its owner's quota stays root's. */
     private void giveToOwner(Call call, InodeId inode, Attributes old) {
         try {
-            var _ =
-                    files.setAttributes(
-                            call,
-                            inode,
-                            new AttributeChange(
-                                    null, old.uid(), old.gid(), null, null, null, null, 0, false));
+            var _ = files.setAttributes(call, inode, AttributeChange.ofOwner(old.uid(), old.gid()));
         } catch (FsException e) {
             if (e.errno() != Errno.EDQUOT) {
                 throw e;

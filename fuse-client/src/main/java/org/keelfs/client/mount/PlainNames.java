@@ -8,13 +8,9 @@ import java.util.function.BiFunction;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.activity.MountInspector;
-import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.changes.PathDecoder;
-import org.keelfs.client.names.EncryptedFileSystem;
 import org.keelfs.client.names.EntryNames;
-import org.keelfs.client.rights.ReadOnlySnapshots;
-import org.keelfs.client.vfs.Vfs;
 import org.keelfs.crypto.VolumeKeys;
 import org.keelfs.metrics.Meters;
 import org.keelfs.model.InodeId;
@@ -35,12 +31,6 @@ final class PlainNames {
         this.keys = keys;
         this.cache = cache;
         this.shown = keys.isPrivate() ? new EntryNames(keys.master())::shown : (_, name) -> name;
-    }
-
-    /** The file system that takes plain names. */
-    FileSystem above(FileSystem stored, Vfs vfs) {
-        FileSystem guarded = new ReadOnlySnapshots(stored, vfs::in);
-        return keys.isPrivate() ? new EncryptedFileSystem(guarded, keys, vfs::in) : guarded;
     }
 
     /** The last known path of an inode, or its number. For the user of this host. */

@@ -10,7 +10,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.api.AttributeChange;
-import org.keelfs.client.volume.VolumeTree;
+import org.keelfs.client.volume.Volume;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
@@ -22,12 +22,12 @@ final class AttributeWriter {
     private static final int SETUID = 04000;
     private static final int SETGID = 02000;
 
-    private final VolumeTree tree;
+    private final Volume tree;
     private final TransferReport report;
     private final Set<Integer> refusedGroups = ConcurrentHashMap.newKeySet();
     private final AtomicBoolean hasWarned = new AtomicBoolean();
 
-    AttributeWriter(VolumeTree tree, TransferReport report) {
+    AttributeWriter(Volume tree, TransferReport report) {
         this.tree = tree;
         this.report = report;
     }
@@ -93,10 +93,7 @@ final class AttributeWriter {
                 after =
                         tree.files()
                                 .setAttributes(
-                                        tree.call(),
-                                        now.inode(),
-                                        new AttributeChange(
-                                                null, uid, gid, null, null, null, null, 0, false))
+                                        tree.call(), now.inode(), AttributeChange.ofOwner(uid, gid))
                                 .attributes();
             }
         } catch (FsException e) {

@@ -19,7 +19,7 @@ import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.transfer.TreeSource.DataRange;
 import org.keelfs.client.volume.EntryPath;
-import org.keelfs.client.volume.VolumeTree;
+import org.keelfs.client.volume.Volume;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
@@ -38,7 +38,7 @@ final class ExportWriter implements AutoCloseable {
 
     private static final int SECTOR_BYTES = SectorRun.SECTOR_BYTES;
 
-    private final VolumeTree tree;
+    private final Volume tree;
     private final FileSystem files;
     private final TarWriter tar;
     private final TransferReport report;
@@ -47,7 +47,7 @@ final class ExportWriter implements AutoCloseable {
 
     private record Prepared(TreeEntry entry, List<DataRange> ranges, TarWriter.Body body) {}
 
-    ExportWriter(VolumeTree tree, TarWriter tar, TransferReport report, ExecutorService workers) {
+    ExportWriter(Volume tree, TarWriter tar, TransferReport report, ExecutorService workers) {
         this.workers = workers;
         this.tree = tree;
         this.files = tree.files();

@@ -8,12 +8,12 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.pack.ChunkMapComparison;
-import org.keelfs.client.volume.VolumeTree;
+import org.keelfs.client.volume.Volume;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Name;
 
 /** Compares two files of a volume, live or old. Thread-safe. */
-public record FileComparison(VolumeTree tree, ChunkMapComparison chunks) {
+public record FileComparison(Volume tree, ChunkMapComparison chunks) {
     private static final int BLOCK_BYTES = 256 << 10;
 
     /**

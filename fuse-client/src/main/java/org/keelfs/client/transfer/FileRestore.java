@@ -14,7 +14,7 @@ import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.mount.ClientStack;
 import org.keelfs.client.volume.EntryPath;
-import org.keelfs.client.volume.VolumeTree;
+import org.keelfs.client.volume.Volume;
 import org.keelfs.crypto.Sha256;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileType;
@@ -39,7 +39,7 @@ final class FileRestore {
     private static final int COMPARED_BYTES_MAX = 1 << 20;
 
     private final ClientStack client;
-    private final VolumeTree tree;
+    private final Volume tree;
     private final FileSystem files;
     private final Call call;
     private final RestoreOrder order;
@@ -52,7 +52,7 @@ final class FileRestore {
     /** The name that an old file gets. */
     record LiveName(InodeId parent, EntryPath path) {}
 
-    FileRestore(ClientStack client, VolumeTree tree, RestoreOrder order, TransferReport report) {
+    FileRestore(ClientStack client, Volume tree, RestoreOrder order, TransferReport report) {
         this.client = client;
         this.tree = tree;
         this.files = tree.files();
@@ -193,18 +193,7 @@ final class FileRestore {
             if (now.size() > old.size()) {
                 var _ =
                         files.setAttributes(
-                                call,
-                                now.inode(),
-                                new AttributeChange(
-                                        null,
-                                        null,
-                                        null,
-                                        old.size(),
-                                        null,
-                                        null,
-                                        null,
-                                        handle,
-                                        false));
+                                call, now.inode(), AttributeChange.ofSize(old.size(), handle));
             }
             client.checked().cloneFile(call, old.inode(), now.inode());
         } catch (FsException e) {

@@ -10,7 +10,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.transfer.ExportHeader.OldName;
 import org.keelfs.client.volume.EntryPath;
-import org.keelfs.client.volume.VolumeTree;
+import org.keelfs.client.volume.Volume;
 import org.keelfs.crypto.Sha256;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
@@ -35,14 +35,14 @@ final class Mirror {
     /** The directory is equal to the snapshot. */
     private static final String DONE = "done ";
 
-    private final VolumeTree tree;
+    private final Volume tree;
     private final Runnable sync;
     private final TransferReport report;
 
     /**
      * @param sync makes all changes durable, or throws
      */
-    Mirror(VolumeTree tree, Runnable sync, TransferReport report) {
+    Mirror(Volume tree, Runnable sync, TransferReport report) {
         this.tree = tree;
         this.sync = sync;
         this.report = report;
@@ -62,7 +62,7 @@ final class Mirror {
     /** Prepares for a whole snapshot. Returns whether the directory will be equal to it. */
     boolean beginWhole(String snapshot) {
         if (List.of(IN + snapshot, DONE + snapshot).contains(state())
-                || tree.page(tree.top(), 0).isEmpty()) {
+                || !tree.list(tree.top()).hasNext()) {
             setState(IN + snapshot);
             return true;
         }

@@ -9,7 +9,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.volume.EntryPath;
-import org.keelfs.client.volume.VolumeTree;
+import org.keelfs.client.volume.Volume;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
@@ -74,7 +74,7 @@ public record NameChange(int line, Verb verb, List<String> arguments) {
     /**
      * @param beforeChange gets each existing file that is about to change
      */
-    public void apply(VolumeTree tree, Consumer<InodeId> beforeChange) {
+    public void apply(Volume tree, Consumer<InodeId> beforeChange) {
         FileSystem files = tree.files();
         Call call = tree.call();
         EntryPath path = path(arguments.getLast());

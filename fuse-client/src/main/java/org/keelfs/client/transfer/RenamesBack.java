@@ -10,7 +10,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.changes.InodeChange;
 import org.keelfs.client.volume.EntryPath;
-import org.keelfs.client.volume.VolumeTree;
+import org.keelfs.client.volume.Volume;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
@@ -21,7 +21,7 @@ import org.keelfs.namespace.RenameCommand;
  * their inode numbers. Destroys nothing. Used by one thread.
  */
 final class RenamesBack {
-    private final VolumeTree tree;
+    private final Volume tree;
     private final SortedMap<EntryPath, InodeId> oldPaths = new TreeMap<>();
 
     /** Where each of these inodes is now. */
@@ -29,7 +29,7 @@ final class RenamesBack {
 
     private record PresentName(InodeId parent, Name name) {}
 
-    RenamesBack(VolumeTree tree) {
+    RenamesBack(Volume tree) {
         this.tree = tree;
     }
 

@@ -2,12 +2,9 @@ package org.keelfs.client.transfer;
 
 import java.io.IOException;
 import java.io.OutputStream;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.ExecutorService;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -17,8 +14,8 @@ import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.mount.VolumeSnapshots;
 import org.keelfs.client.volume.EntryPath;
-import org.keelfs.client.volume.VolumeTree;
-import org.keelfs.client.volume.VolumeTree.PageName;
+import org.keelfs.client.volume.TreeWalk;
+import org.keelfs.client.volume.Volume;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
@@ -29,24 +26,11 @@ import org.keelfs.model.Name;
  */
 public final class SnapshotExport {
 
-    private final VolumeTree volume;
+    private final Volume volume;
     private final String name;
-    private final VolumeTree tree;
+    private final Volume tree;
     private final TransferReport report;
     private final Supplier<ExecutorService> workers;
-
-    /** A directory that is being listed. */
-    private static final class Level {
-        final EntryPath path;
-        final InodeId inode;
-        final Deque<PageName> page = new ArrayDeque<>();
-        long position;
-
-        Level(EntryPath path, InodeId inode) {
-            this.path = path;
-            this.inode = inode;
-        }
-    }
 
     private interface Entries {
         void addTo(ExportWriter writer) throws IOException;
@@ -61,7 +45,7 @@ public final class SnapshotExport {
             String name,
             TransferReport report,
             Supplier<ExecutorService> workers) {
-        this.volume = new VolumeTree(files, call, InodeId.ROOT);
+        this.volume = new Volume(files, call, InodeId.ROOT);
         this.name = name;
         this.tree = volume.below(rootOf(name).inode());
         this.report = report;
@@ -155,48 +139,14 @@ public final class SnapshotExport {
 
     private void walk(ExportWriter writer) throws IOException {
         var firstPaths = new HashMap<InodeId, EntryPath>();
-        var levels = new ArrayDeque<>(List.of(new Level(EntryPath.TOP, tree.top())));
-        writer.add(EntryPath.TOP, tree.attributes(tree.top()), null);
-        while (!levels.isEmpty()) {
-            Level level = levels.getFirst();
-            Map.Entry<EntryPath, Attributes> next = next(level);
-            if (next == null) {
-                levels.pop();
-                continue;
-            }
-            EntryPath path = next.getKey();
-            Attributes file = next.getValue();
-            if (file.isDirectory()) {
-                levels.push(new Level(path, file.inode()));
-            }
+        TreeWalk walk = tree.walk(tree.attributes(tree.top()), report::onFailure);
+        while (walk.next() instanceof TreeWalk.Visit(EntryPath path, Attributes file)) {
             writer.add(
                     path,
                     file,
                     file.isDirectory() || file.linkCount() < 2
                             ? null
                             : firstPaths.putIfAbsent(file.inode(), path));
-        }
-    }
-
-    /** Null at the end of the directory, and if the caller may not read it. */
-    private Map.@Nullable Entry<EntryPath, Attributes> next(Level level) {
-        try {
-            if (level.page.isEmpty()) {
-                level.page.addAll(tree.page(level.inode, level.position));
-            }
-            PageName listed = level.page.poll();
-            if (listed == null) {
-                return null;
-            }
-            level.position = listed.position();
-            Attributes file = tree.find(level.inode, listed.name());
-            if (file == null) {
-                throw new FsException(Errno.ESTALE, "the snapshot was deleted meanwhile");
-            }
-            return Map.entry(level.path.child(listed.name()), file);
-        } catch (FsException e) {
-            report.onFailure(level.path, e);
-            return null;
         }
     }
 }

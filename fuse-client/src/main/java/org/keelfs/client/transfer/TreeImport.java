@@ -17,8 +17,8 @@ import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.transfer.TreeSource.Sourced;
 import org.keelfs.client.transfer.TreeWriter.SourceKind;
 import org.keelfs.client.volume.EntryPath;
+import org.keelfs.client.volume.Volume;
 import org.keelfs.client.volume.VolumeFiles;
-import org.keelfs.client.volume.VolumeTree;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.VolumeRole;
 
@@ -26,7 +26,7 @@ import org.keelfs.model.VolumeRole;
  * One import of a tar stream or a local directory into a directory of a volume. Used by one thread.
  */
 public final class TreeImport {
-    private final VolumeTree volume;
+    private final Volume volume;
     private final EntryPath to;
     private final Runnable sync;
     private final TransferReport report;
@@ -44,7 +44,7 @@ public final class TreeImport {
             Runnable sync,
             TransferReport report,
             Supplier<ExecutorService> workers) {
-        this.volume = new VolumeTree(files, call, InodeId.ROOT);
+        this.volume = new Volume(files, call, InodeId.ROOT);
         this.to = EntryPath.of(VolumeFiles.components(to));
         this.sync = sync;
         this.report = report;
@@ -54,7 +54,7 @@ public final class TreeImport {
     /** Copies the contents of a directory of this host. */
     public void fromDirectory(Path directory) throws IOException {
         try (var source = new LocalTree(directory, report)) {
-            VolumeTree tree = target();
+            Volume tree = target();
             new Mirror(tree, sync, report).forget();
             copy(source.next(), source, tree, SourceKind.DIRECTORY);
         }
@@ -69,7 +69,7 @@ public final class TreeImport {
         var source = new TarReader(in, report, header::onComment);
         // The header is complete when the first entry has come. Nothing changes before.
         Sourced first = source.next();
-        VolumeTree tree = target();
+        Volume tree = target();
         var mirror = new Mirror(tree, sync, report);
         String snapshot = header.snapshot();
         if (snapshot == null) {
@@ -108,7 +108,7 @@ public final class TreeImport {
         }
     }
 
-    private VolumeTree target() {
+    private Volume target() {
         FsException.require(
                 volume.files().rights().role() != VolumeRole.READER,
                 Errno.EROFS,
@@ -123,7 +123,7 @@ public final class TreeImport {
     /**
      * Two imports must not move the same names. The lock of a killed import ends with its session.
      */
-    private void lock(VolumeTree tree, long handle) {
+    private void lock(Volume tree, long handle) {
         var lock =
                 new FileLock(true, FileLock.Type.EXCLUSIVE, 0, Long.MAX_VALUE, tree.call().pid());
         try {
@@ -138,7 +138,7 @@ public final class TreeImport {
     }
 
     /** The entries in front of the damage of a stream are imported. */
-    private void copy(@Nullable Sourced first, TreeSource source, VolumeTree tree, SourceKind kind)
+    private void copy(@Nullable Sourced first, TreeSource source, Volume tree, SourceKind kind)
             throws IOException {
         IOException damage = null;
         try (var writer = new TreeWriter(tree, report, kind, workers.get())) {

@@ -17,8 +17,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.client.mount.ClientStack;
 import org.keelfs.client.transfer.FileRestore.LiveName;
 import org.keelfs.client.volume.EntryPath;
-import org.keelfs.client.volume.VolumeTree;
-import org.keelfs.client.volume.VolumeTree.PageName;
+import org.keelfs.client.volume.Volume;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
@@ -34,8 +33,8 @@ public final class TreeRestore implements AutoCloseable {
     private static final int WAITING_MAX = 512;
 
     private final ClientStack client;
-    private final VolumeTree live;
-    private final VolumeTree old;
+    private final Volume live;
+    private final Volume old;
     private final RestoreOrder order;
     private final TransferReport report;
     private final FileComparison comparison;
@@ -60,7 +59,7 @@ public final class TreeRestore implements AutoCloseable {
      */
     public TreeRestore(
             ClientStack client,
-            VolumeTree old,
+            Volume old,
             RestoreOrder order,
             TransferReport report,
             ExecutorService workers) {
@@ -228,11 +227,7 @@ public final class TreeRestore implements AutoCloseable {
     }
 
     private void forEachName(InodeId directory, Consumer<Name> action) {
-        for (List<PageName> page = live.page(directory, 0);
-                !page.isEmpty();
-                page = live.page(directory, page.getLast().position())) {
-            page.forEach(each -> action.accept(each.name()));
-        }
+        live.list(directory).forEachRemaining(action);
     }
 
     /** Removes a file or a tree, as far as the snapshot for the undo has it. */

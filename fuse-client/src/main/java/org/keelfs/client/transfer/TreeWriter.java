@@ -22,7 +22,8 @@ import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.transfer.TreeSource.Contents;
 import org.keelfs.client.transfer.TreeSource.Sourced;
 import org.keelfs.client.volume.EntryPath;
-import org.keelfs.client.volume.VolumeTree;
+import org.keelfs.client.volume.Volume;
+import org.keelfs.client.volume.VolumeFile;
 import org.keelfs.crypto.Sha256;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileType;
@@ -53,7 +54,7 @@ final class TreeWriter implements AutoCloseable {
         EXPORT
     }
 
-    private final VolumeTree tree;
+    private final Volume tree;
     private final FileSystem files;
     private final Call call;
     private final TransferReport report;
@@ -80,7 +81,7 @@ final class TreeWriter implements AutoCloseable {
         void run() throws IOException;
     }
 
-    TreeWriter(VolumeTree tree, TransferReport report, SourceKind kind, ExecutorService workers) {
+    TreeWriter(Volume tree, TransferReport report, SourceKind kind, ExecutorService workers) {
         this.workers = workers;
         this.tree = tree;
         this.files = tree.files();
@@ -293,37 +294,16 @@ final class TreeWriter implements AutoCloseable {
             contents.copyTo(
                     (offset, bytes) -> {
                         int count = bytes.remaining();
-                        // A write is short at the end of a quota. The next one throws.
-                        for (int done = bytes.equals(ZEROS.slice(0, count)) ? count : 0;
-                                done < count; ) {
-                            done +=
-                                    files.write(
-                                            call,
-                                            inode,
-                                            handle,
-                                            offset + done,
-                                            bytes.slice(bytes.position() + done, count - done),
-                                            OpenFlags.WRITE_ONLY,
-                                            false,
-                                            false);
+                        if (!bytes.equals(ZEROS.slice(0, count))) {
+                            new VolumeFile(files, call, inode, handle)
+                                    .writeFully(offset, bytes.slice(bytes.position(), count));
                         }
                         report.onCopied(0, count);
                     });
             if (tree.attributes(inode).size() < entry.size()) {
                 var _ =
                         files.setAttributes(
-                                call,
-                                inode,
-                                new AttributeChange(
-                                        null,
-                                        null,
-                                        null,
-                                        entry.size(),
-                                        null,
-                                        null,
-                                        null,
-                                        handle,
-                                        false));
+                                call, inode, AttributeChange.ofSize(entry.size(), handle));
             }
             files.flush(call, inode, handle, 0);
             attributes.apply(entry, inode, false);

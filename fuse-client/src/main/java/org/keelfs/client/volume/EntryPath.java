@@ -107,6 +107,11 @@ public record EntryPath(String raw) implements Comparable<EntryPath> {
         return new EntryPath((isTop() ? "" : raw + "/") + raw(name.bytes()));
     }
 
+    /** This path as text, behind the path of the top of its tree. */
+    public String below(String top) {
+        return isTop() ? top : (top.endsWith("/") ? top : top + "/") + this;
+    }
+
     /** The paths from the first name down to this path. Empty for the top. */
     public List<EntryPath> steps() {
         var steps = new ArrayList<EntryPath>();

@@ -11,13 +11,11 @@ import java.util.EnumSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.TreeSet;
 import java.util.function.LongConsumer;
-import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.api.Call;
-import org.keelfs.client.api.Created;
-import org.keelfs.client.api.Entry;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.api.Opened;
 import org.keelfs.client.pack.PackCheck;
@@ -29,13 +27,12 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
 /**
- * Files of a volume by their paths, without a mount. Uses the same core as a mount. Does not follow
- * symbolic links. Used by one thread.
+ * Reads and stores whole files of a {@link Volume}, by the paths that a user has typed. Does not
+ * follow symbolic links. Used by one thread.
  */
 public final class VolumeFiles {
     private static final int BLOCK_BYTES = 1 << 20;
     private static final int O_RDONLY = 0;
-    private static final int O_WRONLY = 1;
 
     /** The umask or a default ACL takes bits away. */
     private static final int DIRECTORY_MODE = 0777;
@@ -48,10 +45,17 @@ public final class VolumeFiles {
 
     private final FileSystem files;
     private final Call call;
+    private final Volume volume;
 
     public VolumeFiles(FileSystem files, Call call) {
         this.files = files;
         this.call = call;
+        this.volume = new Volume(files, call);
+    }
+
+    /** The volume, for calls by inode and name. */
+    public Volume volume() {
+        return volume;
     }
 
     /** One entry of a listing. */
@@ -59,7 +63,7 @@ public final class VolumeFiles {
 
     /** Writes the contents of a new file. */
     public interface FileFiller {
-        void fill(InodeId inode, long handle) throws IOException;
+        void fill(VolumeFile file) throws IOException;
     }
 
     /** Attributes of the file at a path. */
@@ -80,51 +84,15 @@ public final class VolumeFiles {
         if (!at.isDirectory()) {
             return List.of(new Listed(path, at));
         }
-        List<Name> names = names(at.inode());
-        names.sort(null);
+        var names = new TreeSet<Name>();
+        volume.list(at.inode()).forEachRemaining(names::add);
         var listed = new ArrayList<Listed>();
         for (Name name : names) {
-            try {
-                listed.add(
-                        new Listed(
-                                name.toString(),
-                                files.lookup(call, at.inode(), name).attributes()));
-            } catch (FsException e) {
-                if (e.errno() != Errno.ENOENT) { // The entry was removed meanwhile.
-                    throw e;
-                }
+            if (volume.lookup(at.inode(), name) instanceof Attributes entry) {
+                listed.add(new Listed(name.toString(), entry));
             }
         }
         return listed;
-    }
-
-    public List<Name> names(InodeId directory) {
-        Opened opened = files.openDirectory(call, directory, O_RDONLY);
-        try {
-            var names = new ArrayList<Name>();
-            long[] position = {0};
-            int before;
-            do {
-                before = names.size();
-                files.readDirectory(
-                        call,
-                        directory,
-                        opened.handle(),
-                        position[0],
-                        false,
-                        (name, inode, type, nextPosition, entry) -> {
-                            position[0] = nextPosition;
-                            String text = name.toString();
-                            if (!text.equals(".") && !text.equals("..")) {
-                                names.add(name);
-                            }
-                            return true;
-                        });
-            } while (names.size() > before);
-            return names;
-        } finally {
-            files.releaseDirectory(call, directory, opened.handle());
-        }
     }
 
     /**
@@ -171,26 +139,20 @@ public final class VolumeFiles {
      *
      * @param mode permission bits of the file
      */
-    public void write(String path, int mode, FileFiller filler) throws IOException {
+    public void createAtomically(String path, int mode, FileFiller filler) throws IOException {
         List<Name> components = components(path);
         if (components.isEmpty()) {
             throw new FsException(Errno.EISDIR, path + " is a directory");
         }
         InodeId parent = makeDirectories(components.subList(0, components.size() - 1), path);
-        Attributes older = lookup(parent, components.getLast());
+        Attributes older = volume.lookup(parent, components.getLast());
         if (older != null && older.isDirectory()) {
             throw new FsException(Errno.EISDIR, path + " is a directory");
         }
-        // A file without a name disappears if this process is killed.
-        Created created = files.createUnnamed(call, parent, mode, O_WRONLY);
-        InodeId inode = created.entry().attributes().inode();
-        long handle = created.opened().handle();
-        try {
-            filler.fill(inode, handle);
-            files.fsync(call, inode, handle, false);
-            name(inode, parent, components.getLast());
-        } finally {
-            files.release(call, inode, handle, 0, false);
+        try (VolumeFile file = volume.createUnnamed(parent, mode)) {
+            filler.fill(file);
+            file.fsync();
+            name(file.inode(), parent, components.getLast());
         }
     }
 
@@ -211,7 +173,7 @@ public final class VolumeFiles {
     }
 
     /** Leaves out blocks of zeros: the holes of a sparse file take no space in the volume. */
-    public void copy(ReadableByteChannel from, InodeId inode, long handle, LongConsumer onCopied)
+    public void copy(ReadableByteChannel from, VolumeFile file, LongConsumer onCopied)
             throws IOException {
         ByteBuffer block = ByteBuffer.allocateDirect(BLOCK_BYTES);
         ByteBuffer zeros = ByteBuffer.allocateDirect(BLOCK_BYTES);
@@ -226,32 +188,21 @@ public final class VolumeFiles {
             block.flip();
             int length = block.remaining();
             if (!block.equals(zeros.slice(0, length))) {
-                write(inode, handle, offset, block);
+                file.writeFully(offset, block);
                 written = offset + length;
             }
             offset += length;
             onCopied.accept(offset);
         }
         if (written < offset) {
-            write(inode, handle, offset - 1, zeros.slice(0, 1));
-        }
-    }
-
-    private void write(InodeId inode, long handle, long offset, ByteBuffer bytes) {
-        // A write is short at the end of a quota. The next one throws.
-        for (int done = 0; done < bytes.remaining(); ) {
-            ByteBuffer rest = bytes.slice(bytes.position() + done, bytes.remaining() - done);
-            done += files.write(call, inode, handle, offset + done, rest, O_WRONLY, false, false);
+            file.writeFully(offset - 1, zeros.slice(0, 1));
         }
     }
 
     private InodeId makeDirectories(List<Name> components, String path) {
         InodeId at = InodeId.ROOT;
         for (Name name : components) {
-            Attributes next = lookup(at, name);
-            if (next == null) {
-                next = makeDirectory(at, name);
-            }
+            Attributes next = volume.findOrMakeDirectory(at, name, DIRECTORY_MODE);
             if (next.type() != FileType.DIRECTORY) {
                 throw new FsException(Errno.ENOTDIR, path + ": " + name + " is no directory");
             }
@@ -260,41 +211,16 @@ public final class VolumeFiles {
         return at;
     }
 
-    private Attributes makeDirectory(InodeId parent, Name name) {
-        try {
-            return files.makeDirectory(call, parent, name, DIRECTORY_MODE).attributes();
-        } catch (FsException e) {
-            Attributes other = e.errno() == Errno.EEXIST ? lookup(parent, name) : null;
-            if (other == null) {
-                throw e;
-            }
-            return other;
-        }
-    }
-
     private Attributes resolve(List<Name> components, String path) {
         Attributes at = files.getAttributes(call, InodeId.ROOT).attributes();
         for (Name name : components) {
-            Attributes next = at.isDirectory() ? lookup(at.inode(), name) : null;
+            Attributes next = at.isDirectory() ? volume.lookup(at.inode(), name) : null;
             if (next == null) {
                 throw new FsException(Errno.ENOENT, "no such file or directory: " + path);
             }
             at = next;
         }
         return at;
-    }
-
-    /** Null: the directory has no such entry. */
-    public @Nullable Attributes lookup(InodeId parent, Name name) {
-        try {
-            Entry entry = files.lookup(call, parent, name);
-            return entry.attributes();
-        } catch (FsException e) {
-            if (e.errno() == Errno.ENOENT) {
-                return null;
-            }
-            throw e;
-        }
     }
 
     /** The names in a path from the root. A leading slash makes no difference. */

@@ -346,7 +346,8 @@ final class ArchitectureTest {
 
         @Test
         void blockDevicesUseFilesAndTheQuorum() {
-            clientPackageUses("block", "api", "pack", "rights", "data", "quorum", "meta", "lock");
+            clientPackageUses(
+                    "block", "api", "volume", "pack", "rights", "data", "quorum", "meta", "lock");
         }
 
         @Test

@@ -1,15 +1,21 @@
 package org.keelfs.client.volume;
 
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.NoSuchElementException;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.api.AttributeChange;
 import org.keelfs.client.api.Call;
+import org.keelfs.client.api.Created;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.api.OpenFlags;
 import org.keelfs.model.Attributes;
@@ -18,7 +24,7 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
 /** A directory of a volume, and the paths below it. Never follows a symbolic link. Thread-safe. */
-public record VolumeTree(FileSystem files, Call call, InodeId top) {
+public record Volume(FileSystem files, Call call, InodeId top) {
     /** The umask or a default ACL takes bits away. */
     private static final int DIRECTORY_MODE = 0777;
 
@@ -35,22 +41,41 @@ public record VolumeTree(FileSystem files, Call call, InodeId top) {
     /**
      * @param position of the next name
      */
-    public record PageName(Name name, long position) {}
+    private record PageName(Name name, long position) {}
 
-    public VolumeTree below(InodeId directory) {
-        return new VolumeTree(files, call, directory);
+    /** The whole volume, as this caller sees it. */
+    public Volume(FileSystem files, Call call) {
+        this(files, call, InodeId.ROOT);
+    }
+
+    /** The tree below another directory. */
+    public Volume below(InodeId directory) {
+        return new Volume(files, call, directory);
     }
 
     public Attributes attributes(InodeId inode) {
         return files.getAttributes(call, inode).attributes();
     }
 
-    /** Null: the directory has no such entry. */
+    /**
+     * The entry of a directory, or null. The file system may forget the inode afterwards, so a long
+     * walk takes no memory.
+     */
     public @Nullable Attributes find(InodeId parent, Name name) {
-        try {
-            Attributes found = files.lookup(call, parent, name).attributes();
+        Attributes found = lookup(parent, name);
+        if (found != null) {
             files.forget(found.inode(), 1);
-            return found;
+        }
+        return found;
+    }
+
+    /**
+     * The entry of a directory, or null. Unlike {@link #find}, it is safe while the inode is open,
+     * or known to a kernel.
+     */
+    public @Nullable Attributes lookup(InodeId parent, Name name) {
+        try {
+            return files.lookup(call, parent, name).attributes();
         } catch (FsException e) {
             if (e.errno() == Errno.ENOENT) {
                 return null;
@@ -87,16 +112,72 @@ public record VolumeTree(FileSystem files, Call call, InodeId top) {
     public InodeId makeDirectories(EntryPath path) {
         InodeId at = top;
         for (EntryPath step : path.steps()) {
-            Attributes found = find(at, step.name());
-            at =
-                    requireDirectory(
-                            found != null
-                                    ? found
-                                    : files.makeDirectory(call, at, step.name(), DIRECTORY_MODE)
-                                            .attributes(),
-                            step);
+            at = requireDirectory(findOrMakeDirectory(at, step.name(), DIRECTORY_MODE), step);
         }
         return at;
+    }
+
+    /**
+     * The entry of this name, of any type. Makes a directory if there is none. Another host may do
+     * so at the same time.
+     */
+    public Attributes findOrMakeDirectory(InodeId parent, Name name, int mode) {
+        if (lookup(parent, name) instanceof Attributes found) {
+            return found;
+        }
+        try {
+            return files.makeDirectory(call, parent, name, mode).attributes();
+        } catch (FsException e) {
+            if (e.errno() == Errno.EEXIST && lookup(parent, name) instanceof Attributes other) {
+                return other;
+            }
+            throw e;
+        }
+    }
+
+    /**
+     * Creates a file without a name (O_TMPFILE). It disappears when it is closed without a link, or
+     * when this process dies.
+     */
+    public VolumeFile createUnnamed(InodeId parent, int mode) {
+        Created created = files.createUnnamed(call, parent, mode, OpenFlags.READ_WRITE);
+        return new VolumeFile(
+                files, call, created.entry().attributes().inode(), created.opened().handle());
+    }
+
+    /**
+     * The names in a directory, without "." and "..". The iterator reads one page at a time, and
+     * may throw {@link FsException}.
+     */
+    public Iterator<Name> list(InodeId directory) {
+        return new Iterator<>() {
+            private final Deque<PageName> names = new ArrayDeque<>();
+            private long position;
+
+            @Override
+            public boolean hasNext() {
+                return !names.isEmpty() || names.addAll(page(directory, position));
+            }
+
+            @Override
+            public Name next() {
+                if (!hasNext()) {
+                    throw new NoSuchElementException();
+                }
+                position = names.getFirst().position;
+                return names.removeFirst().name;
+            }
+        };
+    }
+
+    /**
+     * Begins a walk at a file or a directory.
+     *
+     * @param onFailure gets each directory that cannot be listed or searched. The walk goes on
+     *     unless it throws
+     */
+    public TreeWalk walk(Attributes from, BiConsumer<EntryPath, FsException> onFailure) {
+        return new TreeWalk(this, from, onFailure);
     }
 
     private static InodeId requireDirectory(Attributes found, EntryPath path) {
@@ -118,7 +199,7 @@ public record VolumeTree(FileSystem files, Call call, InodeId top) {
     }
 
     /** The next names behind a position, without "." and "..". Empty at the end. */
-    public List<PageName> page(InodeId directory, long position) {
+    private List<PageName> page(InodeId directory, long position) {
         var page = new ArrayList<PageName>();
         long handle = files.openDirectory(call, directory, OpenFlags.READ_ONLY).handle();
         try {
@@ -156,11 +237,7 @@ public record VolumeTree(FileSystem files, Call call, InodeId top) {
     }
 
     public void chmod(InodeId inode, int mode) {
-        var _ =
-                files.setAttributes(
-                        call,
-                        inode,
-                        new AttributeChange(mode, null, null, null, null, null, null, 0, false));
+        var _ = files.setAttributes(call, inode, AttributeChange.ofMode(mode));
     }
 
     /**

@@ -1,0 +1,50 @@
+package org.keelfs.client.volume;
+
+import java.nio.ByteBuffer;
+import org.keelfs.client.api.AttributeChange;
+import org.keelfs.client.api.Call;
+import org.keelfs.client.api.FileSystem;
+import org.keelfs.client.api.OpenFlags;
+import org.keelfs.model.InodeId;
+
+/**
+ * An open regular file of a volume. Methods throw {@link org.keelfs.base.FsException}. Thread-safe.
+ */
+public record VolumeFile(FileSystem files, Call call, InodeId inode, long handle)
+        implements AutoCloseable {
+    /**
+     * Writes all remaining bytes at an offset of the file, or throws. The buffer keeps its
+     * position.
+     */
+    public void writeFully(long offset, ByteBuffer bytes) {
+        // A write is short at the end of a quota. The next one throws.
+        for (int done = 0; done < bytes.remaining(); ) {
+            ByteBuffer rest = bytes.slice(bytes.position() + done, bytes.remaining() - done);
+            done +=
+                    files.write(
+                            call,
+                            inode,
+                            handle,
+                            offset + done,
+                            rest,
+                            OpenFlags.WRITE_ONLY,
+                            false,
+                            false);
+        }
+    }
+
+    /** Sets the size in bytes, as ftruncate(2) does. */
+    public void truncate(long size) {
+        var _ = files.setAttributes(call, inode, AttributeChange.ofSize(size, handle));
+    }
+
+    /** Makes the file and all earlier changes of names durable. */
+    public void fsync() {
+        files.fsync(call, inode, handle, false);
+    }
+
+    @Override
+    public void close() {
+        files.release(call, inode, handle, 0, false);
+    }
+}
