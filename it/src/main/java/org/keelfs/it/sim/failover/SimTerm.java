@@ -9,76 +9,43 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.Executor;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.base.Clock;
 import org.keelfs.base.SerialExecutor;
-import org.keelfs.lease.LeaseTable;
 import org.keelfs.lease.LeaseTableConfig;
-import org.keelfs.lock.LockTable;
 import org.keelfs.lock.LockTableConfig;
-import org.keelfs.metadata.audit.AuditSink;
-import org.keelfs.metadata.command.PutNodeCommand;
-import org.keelfs.metadata.command.ReserveEpochsCommand;
-import org.keelfs.metadata.gc.Fencer;
-import org.keelfs.metadata.gc.Garbage;
-import org.keelfs.metadata.gc.RemovalDriver;
-import org.keelfs.metadata.heal.Healer;
-import org.keelfs.metadata.layout.CapabilityIssuer;
-import org.keelfs.metadata.layout.Layouts;
-import org.keelfs.metadata.lease.LeaseDriver;
-import org.keelfs.metadata.lease.Neighbours;
-import org.keelfs.metadata.lock.LockDriver;
-import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.TermServices;
+import org.keelfs.metadata.audit.AuditLog;
+import org.keelfs.metadata.join.IssuedCertificates;
+import org.keelfs.metadata.log.MetadataGroup;
 import org.keelfs.metadata.log.ServiceContext;
-import org.keelfs.metadata.nodes.MissedWriteTracker;
-import org.keelfs.metadata.nodes.NodeArrival;
-import org.keelfs.metadata.nodes.NodeLinks;
-import org.keelfs.metadata.nodes.NodeTable;
-import org.keelfs.metadata.nodes.ReplicaCensus;
-import org.keelfs.metadata.restore.LogMarks;
-import org.keelfs.metadata.service.MetadataService;
-import org.keelfs.metadata.service.MountService;
-import org.keelfs.metadata.service.NodeService;
-import org.keelfs.metadata.service.ReadService;
-import org.keelfs.metadata.service.ResumeService;
 import org.keelfs.metadata.service.ServerDisk;
-import org.keelfs.metadata.service.SessionEnds;
-import org.keelfs.metadata.service.SessionGate;
-import org.keelfs.metadata.service.SessionService;
-import org.keelfs.metadata.service.SubmitService;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcRequest;
-import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.schema.NodeRow;
-import org.keelfs.schema.SessionRow;
-import org.keelfs.schema.Tables;
 import org.keelfs.security.capability.CapabilityKeys;
 import org.keelfs.security.tls.Role;
+import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
+import org.keelfs.wire.proto.MetadataProto.MemberStatus;
 
-/**
- * The product's services of one term, wired as in {@code ServerTerm}. Certificates, fsck, the
- * monitor and the probes of nodes are left out.
- */
-final class SimTerm implements RpcHandler {
+/** Runs the product's {@link TermServices} on the simulated clock and network. */
+final class SimTerm implements RpcHandler, MetadataGroup {
     static final long HEARTBEAT_NS = 1_000 * MS;
-    private static final long TICK_NS = 100 * MS;
+    private static final long TICK_NS = TermServices.TICK_MS * MS;
     private static final long MARGIN_NS = 2_000 * MS;
     private static final long STALL_NS = 30_000 * MS;
     private static final long NEVER_MS = 600_000;
     private static final int RENEWALS_PER_TERM = 5;
     private static final int SESSIONS_MAX = 64;
     private static final int LEASES_MAX = 1_000;
-    private static final int GENERATION_SHIFT = 16;
+    private static final long AUDIT_BYTES = 64L << 20;
     private static final ServerDisk DISK = disk();
 
     final SimLog log;
     private final FailoverRun run;
     private final SimServer server;
-    private final SerialExecutor serial = new SerialExecutor(this::onFailure);
+    private final SerialExecutor serial = SerialExecutor.paused(this::onFailure);
     private final List<Runnable> ticks = new ArrayList<>();
     private FailoverRules.@Nullable Services services;
     private @Nullable RpcHandler handler;
@@ -108,6 +75,7 @@ final class SimTerm implements RpcHandler {
             services = wired;
             handler = run.rules.handler(wired, earlier == null ? null : earlier.services);
             run.onTermBegun(server, wired.incarnation());
+            serial.resume();
             tick();
         } catch (RuntimeException e) {
             onFailure(e);
@@ -115,77 +83,53 @@ final class SimTerm implements RpcHandler {
     }
 
     private FailoverRules.Services wire(ServiceContext context) {
-        MetadataLog log = context.log();
-        Executor executor = context.executor();
-        Clock clock = context.clock();
-        var keys = new CapabilityKeys(new byte[CapabilityKeys.KEY_BYTES]);
-        var epochs = ReserveEpochsCommand.epochsOf(log);
-        long incarnation = epochs.first();
-        var nodes = new NodeTable(log.read(Tables::nodes), HEARTBEAT_NS, clock.nanoTime());
         var sessions = new Sessions(SESSIONS_MAX);
-        var table = new LeaseTable(leaseTimes(), incarnation << GENERATION_SHIFT, epochs::last);
-        var issuer = new CapabilityIssuer(keys, clock, NEVER_MS);
-        var lockTable = new LockTable(LockTableConfig.forHeap(1 << 28), table);
-        var locks = new LockDriver(lockTable, sessions, clock);
-        var removals = new RemovalDriver(log, executor);
-        Consumer<NodeRow> store =
-                row -> {
-                    var _ = log.submit(new PutNodeCommand(row));
-                };
-        var missedWrites = new MissedWriteTracker(log, clock, table, lockTable, nodes, store);
-        var ends = new SessionEnds(context, epochs, nodes, sessions, locks, removals, missedWrites);
-        var neighbours = new Neighbours(log);
-        var leases = new LeaseDriver(table, clock, ends, neighbours, executor);
-        var links = new NodeLinks(this::connect, nodes, ByteString.EMPTY);
-        var layouts = new Layouts(context, epochs, nodes, links, table, leases, issuer);
-        var fencer = new Fencer(log, executor, links, issuer);
-        var census = new ReplicaCensus(context, nodes, executor);
-        var healer = new Healer(context, nodes, census, links, layouts, issuer, epochs, NEVER_MS);
-        var garbage =
-                new Garbage(
-                        log,
-                        executor,
-                        nodes,
-                        epochs,
-                        fencer,
-                        healer::needs,
-                        healer::lost,
-                        _ -> false);
-        var gate = new SessionGate(log, leases, AuditSink.NONE);
-        var submits =
-                new SubmitService(context, gate, leases, epochs, fencer, ends, DISK, incarnation);
-        recoverSessions(log, sessions, leases);
-        Runnable endSessions =
-                () -> List.copyOf(sessions.all()).forEach(s -> leases.evictNow(s.id(), "restored"));
-        var marks =
-                new LogMarks(log, clock, nodes, epochs, keys, HEARTBEAT_NS, endSessions, () -> {});
-        ticks.addAll(
-                List.of(
-                        () -> leases.tick(server.callDelayNs()),
-                        layouts::tick,
-                        removals::tick,
-                        healer::tick));
-        var terms = new SessionService.Terms(server.leaseTermMs, renewMs(), incarnation);
-        var opens = new SessionService(context, sessions, terms, ends, leases, layouts, DISK);
-        var reads = new ReadService(log, leases, neighbours, gate);
-        var routes = new RpcRoutes();
-        var resumes = new ResumeService(context, gate, opens, leases, locks);
-        new MountService(log, gate, opens, reads, submits, layouts, locks, resumes, (_, _) -> {})
-                .addTo(routes);
-        new NodeService(context, nodes, garbage, epochs, issuer, healer, marks).addTo(routes);
-        var arrival = new NodeArrival(nodes, clock);
-        ticks.addAll(List.of(missedWrites::record, arrival::tick));
-        var service = new MetadataService(executor, routes, leases, marks, arrival);
-        return new FailoverRules.Services(service, log, incarnation, sessions, table, leases);
+        var wired =
+                new TermServices(
+                        context,
+                        new TermServices.Settings(
+                                leaseTimes(),
+                                LockTableConfig.forHeap(1 << 28),
+                                renewMs(),
+                                HEARTBEAT_NS,
+                                NEVER_MS,
+                                NEVER_MS,
+                                0),
+                        new TermServices.Environment(
+                                this, DISK, this::connect, this::execute, this::execute),
+                        new TermServices.Credentials(
+                                new CapabilityKeys(new byte[CapabilityKeys.KEY_BYTES]),
+                                ByteString.EMPTY,
+                                "",
+                                new IssuedCertificates(context, null),
+                                this::execute,
+                                _ -> {}),
+                        sessions,
+                        new AuditLog(context.log(), context.clock(), AUDIT_BYTES, () -> false));
+        ticks.addAll(wired.ticks());
+        return new FailoverRules.Services(
+                wired.handler(),
+                context.log(),
+                wired.incarnation(),
+                sessions,
+                wired.table(),
+                wired.leases());
     }
 
-    private static void recoverSessions(MetadataLog log, Sessions sessions, LeaseDriver leases) {
-        List<SessionRow> rows =
-                log.read(Tables::sessions).stream()
-                        .filter(row -> row.state() == SessionRow.State.OPEN)
-                        .toList();
-        rows.forEach(sessions::add);
-        leases.restart(rows);
+    @Override
+    public FindLeaderReply view() {
+        return FindLeaderReply.getDefaultInstance();
+    }
+
+    /** A member without a format keeps the tables in the format that the run has chosen. */
+    @Override
+    public List<MemberStatus> status() {
+        return List.of(MemberStatus.getDefaultInstance());
+    }
+
+    @Override
+    public long callDelayNs() {
+        return server.callDelayNs();
     }
 
     private int renewMs() {
