@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
+import org.keelfs.base.Pages;
 import org.keelfs.model.InodeId;
 import org.keelfs.schema.EntryRow;
 import org.keelfs.schema.InodeRow;
@@ -42,8 +43,8 @@ public final class UsageRecount {
     }
 
     public void run() {
-        List<InodeRow> rows = tables.inodesAfter(new InodeId(0), PAGE);
-        while (!rows.isEmpty()) {
+        for (List<InodeRow> rows :
+                Pages.of(new InodeId(0), PAGE, tables::inodesAfter, InodeRow::id)) {
             for (InodeRow row : rows) {
                 QuotaAccount.ownersOf(row)
                         .forEach(owner -> owners.merge(owner, Usage.of(row), Usage::plus));
@@ -52,7 +53,6 @@ public final class UsageRecount {
                 }
             }
             onRows.accept(rows.size());
-            rows = tables.inodesAfter(rows.getLast().id(), PAGE);
         }
         tables.usage()
                 .forEachSum(
@@ -66,16 +66,16 @@ public final class UsageRecount {
 
     private Usage entriesOf(InodeId directory) {
         Usage sum = Usage.ZERO;
-        List<EntryRow> entries = tables.entriesAfter(directory, 0, PAGE);
-        while (!entries.isEmpty()) {
+        for (List<EntryRow> entries :
+                Pages.of(
+                        0L,
+                        PAGE,
+                        (at, size) -> tables.entriesAfter(directory, at, size),
+                        EntryRow::position)) {
             for (EntryRow entry : entries) {
                 sum = sum.plus(usageOf(directory, entry));
             }
             onRows.accept(0);
-            entries =
-                    entries.size() < PAGE
-                            ? List.of()
-                            : tables.entriesAfter(directory, entries.getLast().position(), PAGE);
         }
         return sum;
     }

@@ -159,9 +159,7 @@ final class CheckRun implements Runnable {
             tell(List.of(new Finding(Finding.Kind.RESTORED, null, null, detail, null)), ended);
         }
         var missing = new ListedFindings<Finding>(_ -> false);
-        List<ChunkRow> rows =
-                parts.log().readCommitted(tables -> ReplicaSearch.missingAfter(tables, 0));
-        while (!rows.isEmpty()) {
+        for (List<ChunkRow> rows : ReplicaSearch.missing(parts.log())) {
             for (ChunkRow row : rows) {
                 String detail =
                         row.id()
@@ -169,8 +167,6 @@ final class CheckRun implements Runnable {
                 missing.add(new Finding(Finding.Kind.LOST, row.inode(), row.id(), detail, null));
             }
             report.onRows(0);
-            long last = rows.getLast().id().value();
-            rows = parts.log().readCommitted(tables -> ReplicaSearch.missingAfter(tables, last));
         }
         tell(missing.listed(), false);
         report.addLeft(missing.others());

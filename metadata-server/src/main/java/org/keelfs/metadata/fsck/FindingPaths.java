@@ -79,18 +79,14 @@ final class FindingPaths {
     }
 
     private void searchChunks(InodeRow file) {
-        long next = 0;
-        List<ChunkMapEntry> entries;
-        do {
-            entries = tables.chunkMapFrom(file.id(), next, TableCheck.PAGE);
+        for (List<ChunkMapEntry> entries : TableCheck.chunkMap(tables, file.id())) {
             for (ChunkMapEntry entry : entries) {
                 note(entry.chunk(), file);
                 if (wantsPacks) {
                     note(new ChunkId(Packs.at(tables, file.id(), entry.index())), file);
                 }
-                next = entry.index() + 1;
             }
-        } while (entries.size() == TableCheck.PAGE);
+        }
     }
 
     /**

@@ -10,6 +10,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
+import org.keelfs.base.Pages;
 import org.keelfs.model.ChunkId;
 import org.keelfs.namespace.Restores;
 import org.keelfs.schema.PackRow;
@@ -50,13 +51,16 @@ final class FragmentCheck {
         var found = new ListedFindings<PackVerdict>(PackVerdict::isRepairable);
         int page =
                 depth == FragmentQuery.Depth.HASHES ? HASHED_PACKS_MAX : FragmentQuery.CHUNKS_MAX;
-        List<PackRow> packs =
-                parts.log().readCommitted(tables -> tables.packs().packsAfter(0, page));
-        while (!packs.isEmpty()) {
+        for (List<PackRow> packs :
+                Pages.of(
+                        0L,
+                        last ->
+                                parts.log()
+                                        .readCommitted(
+                                                tables -> tables.packs().packsAfter(last, page)),
+                        PackRow::id)) {
             look(packs).forEach(found::add);
             steps.onRows(packs.size());
-            long last = packs.getLast().id();
-            packs = parts.log().readCommitted(tables -> tables.packs().packsAfter(last, page));
         }
         return found;
     }

@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Pages;
 import org.keelfs.layout.ChunkChange;
 import org.keelfs.metadata.fsck.FragmentQuery.Depth;
 import org.keelfs.metadata.fsck.FragmentQuery.Held;
@@ -59,8 +60,7 @@ final class PackSearch {
      * anew.
      */
     boolean searchFragments(long restore) throws InterruptedException {
-        List<PackRow> packs = packsAfter(0);
-        while (!packs.isEmpty()) {
+        for (List<PackRow> packs : Pages.of(0L, this::packsAfter, PackRow::id)) {
             var facts = query.inspect(PackVerdict.fragmentsOf(packs), Depth.INDEX);
             List<ChunkChange> changes = new ArrayList<>();
             for (PackRow pack : packs) {
@@ -74,7 +74,6 @@ final class PackSearch {
                             log.submitSynced(new RestoreStep.Found(restore, changes, 0)))) {
                 return false;
             }
-            packs = packsAfter(packs.getLast().id());
         }
         return true;
     }
@@ -160,12 +159,15 @@ final class PackSearch {
 
     private static List<ChunkId> copiesOf(Tables tables, ChunkId origin) {
         List<ChunkId> copies = new ArrayList<>();
-        List<ChunkRow> rows = tables.chunksAfter(origin.value(), TableCheck.PAGE);
-        while (!rows.isEmpty()) {
+        for (List<ChunkRow> rows :
+                Pages.of(
+                        origin.value(),
+                        TableCheck.PAGE,
+                        tables::chunksAfter,
+                        chunk -> chunk.id().value())) {
             rows.stream()
                     .filter(row -> origin.equals(row.origin()))
                     .forEach(row -> copies.add(row.id()));
-            rows = tables.chunksAfter(rows.getLast().id().value(), TableCheck.PAGE);
         }
         return copies;
     }

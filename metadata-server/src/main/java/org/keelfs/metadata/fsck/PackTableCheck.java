@@ -3,6 +3,7 @@ package org.keelfs.metadata.fsck;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Consumer;
+import org.keelfs.base.Pages;
 import org.keelfs.base.Plural;
 import org.keelfs.metadata.fsck.Finding.Kind;
 import org.keelfs.model.ChunkId;
@@ -42,22 +43,19 @@ final class PackTableCheck {
      * @param positions of each chunk
      */
     void run(Tally positions, NodeSetCheck nodeSets) {
-        List<PackedChunkRow> packed = tables.packedAfter(0, TableCheck.PAGE);
-        while (!packed.isEmpty()) {
+        for (List<PackedChunkRow> packed :
+                Pages.of(0L, TableCheck.PAGE, tables::packedAfter, chunk -> chunk.id().value())) {
             packed.forEach(row -> check(row, positions.of(row.id().value())));
             steps.onRows(packed.size());
-            packed = tables.packedAfter(packed.getLast().id().value(), TableCheck.PAGE);
         }
         PackTotals counted = PackTotals.ZERO;
-        List<PackRow> packs = tables.packsAfter(0, TableCheck.PAGE);
-        while (!packs.isEmpty()) {
+        for (List<PackRow> packs : Pages.of(0L, TableCheck.PAGE, tables::packsAfter, PackRow::id)) {
             for (PackRow pack : packs) {
                 check(pack);
                 nodeSets.onRow(NodeSetEntry.of(pack));
                 counted = counted.plus(pack, 1);
             }
             steps.onRows(packs.size());
-            packs = tables.packsAfter(packs.getLast().id(), TableCheck.PAGE);
         }
         PackTotals stored = tables.totals();
         if (!stored.equals(counted)) {

@@ -11,7 +11,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
+import org.keelfs.base.Pages;
 import org.keelfs.layout.ChunkChange;
+import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.restore.RestoreStep;
 import org.keelfs.model.ChunkId;
@@ -107,25 +109,27 @@ final class ReplicaSearch {
     }
 
     private boolean searchMissing() throws InterruptedException {
-        long last = 0;
-        while (true) {
-            long from = last;
-            List<ChunkRow> rows = parts.log().readCommitted(tables -> missingAfter(tables, from));
-            if (rows.isEmpty()) {
-                return true;
-            }
+        for (List<ChunkRow> rows : missing(parts.log())) {
             if (!search(rows, 0)) {
                 return false;
             }
-            last = rows.getLast().id().value();
         }
+        return true;
     }
 
     /** The next rows of missing chunks. */
-    static List<ChunkRow> missingAfter(Tables tables, long id) {
+    private static List<ChunkRow> missingAfter(Tables tables, long id) {
         return tables.missingAfter(id, ReplicaQuery.CHUNKS_MAX).stream()
                 .map(chunk -> Objects.requireNonNull(tables.chunk(chunk)))
                 .toList();
+    }
+
+    /** The rows of all missing chunks, with a new read for each page. */
+    static Iterable<List<ChunkRow>> missing(MetadataLog log) {
+        return Pages.of(
+                0L,
+                last -> log.readCommitted(tables -> missingAfter(tables, last)),
+                chunk -> chunk.id().value());
     }
 
     private boolean searchRest() throws InterruptedException {

@@ -7,6 +7,7 @@ import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
+import org.keelfs.base.Pages;
 import org.keelfs.base.Plural;
 import org.keelfs.metadata.fsck.Finding.Kind;
 import org.keelfs.model.ChunkId;
@@ -114,41 +115,43 @@ final class TableCheck {
      */
     static long forEachInode(Tables tables, IntConsumer onRows, Consumer<InodeRow> action) {
         long count = 0;
-        InodeId last = new InodeId(0);
-        List<InodeRow> rows;
-        do {
-            rows = tables.inodesAfter(last, PAGE);
+        for (List<InodeRow> rows :
+                Pages.of(new InodeId(0), PAGE, tables::inodesAfter, InodeRow::id)) {
             rows.forEach(action);
             count += rows.size();
             onRows.accept(rows.size());
-            last = rows.isEmpty() ? last : rows.getLast().id();
-        } while (rows.size() == PAGE);
+        }
         return count;
     }
 
     private long forEachChunk(Consumer<ChunkRow> action) {
         long count = 0;
-        long last = 0;
-        List<ChunkRow> rows;
-        do {
-            rows = tables.chunksAfter(last, PAGE);
+        for (List<ChunkRow> rows :
+                Pages.of(0L, PAGE, tables::chunksAfter, chunk -> chunk.id().value())) {
             rows.forEach(action);
             count += rows.size();
             steps.onRows(rows.size());
-            last = rows.isEmpty() ? last : rows.getLast().id().value();
-        } while (rows.size() == PAGE);
+        }
         return count;
     }
 
     /** Runs the action for each name in a directory. */
     static void forEachEntry(Tables tables, InodeId directory, Consumer<EntryRow> action) {
-        long position = 0;
-        List<EntryRow> rows;
-        do {
-            rows = tables.entriesAfter(directory, position, PAGE);
-            rows.forEach(action);
-            position = rows.isEmpty() ? position : rows.getLast().position();
-        } while (rows.size() == PAGE);
+        Pages.of(
+                        0L,
+                        PAGE,
+                        (at, size) -> tables.entriesAfter(directory, at, size),
+                        EntryRow::position)
+                .forEach(rows -> rows.forEach(action));
+    }
+
+    /** The chunk map of a file, in pages. */
+    static Iterable<List<ChunkMapEntry>> chunkMap(Tables tables, InodeId file) {
+        return Pages.of(
+                0L,
+                PAGE,
+                (at, size) -> tables.chunkMapFrom(file, at, size),
+                entry -> entry.index() + 1);
     }
 
     private void checkDirectory(InodeRow directory) {
@@ -236,33 +239,26 @@ final class TableCheck {
     /** Counts the chunks of a file. Returns the last one that is not being removed, or null. */
     private @Nullable ChunkMapEntry countPositions(InodeId file) {
         ChunkMapEntry last = null;
-        long next = 0;
-        List<ChunkMapEntry> positions;
-        do {
-            positions = tables.chunkMapFrom(file, next, PAGE);
+        for (List<ChunkMapEntry> positions : chunkMap(tables, file)) {
             for (ChunkMapEntry entry : positions) {
                 countPosition(file, entry);
-                next = entry.index() + 1;
             }
             List<ChunkMapEntry> present = tables.present(file, positions);
             last = present.isEmpty() ? last : present.getLast();
-        } while (positions.size() == PAGE);
+        }
         return last;
     }
 
     /** Deleted files keep their positions until the removal has reached them. */
     private void countRemovedPositions() {
-        InodeId last = new InodeId(0);
-        List<RemovalRow> rows;
-        do {
-            rows = tables.removalsAfter(last, PAGE);
+        for (List<RemovalRow> rows :
+                Pages.of(new InodeId(0), PAGE, tables::removalsAfter, RemovalRow::inode)) {
             for (RemovalRow row : rows) {
                 if (tables.inode(row.inode()) == null) {
                     var _ = countPositions(row.inode());
                 }
-                last = row.inode();
             }
-        } while (rows.size() == PAGE);
+        }
     }
 
     private void checkSnapshots() {

@@ -5,15 +5,12 @@ import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.Executor;
-import java.util.function.Consumer;
-import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.SteppedJob;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 import org.keelfs.schema.SessionRow;
 import org.keelfs.schema.Tables;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Finishes the removals that truncations, deletions and ended sessions left. The driver does one
@@ -21,7 +18,6 @@ import org.slf4j.LoggerFactory;
  * server continues it. Confined to the service's executor.
  */
 public final class RemovalDriver {
-    private static final Logger LOG = LoggerFactory.getLogger(RemovalDriver.class);
 
     /** Rows of one step: some milliseconds of work, five thousand chunks a second. */
     private static final int ROWS_MAX = 512;
@@ -35,16 +31,15 @@ public final class RemovalDriver {
     private static final InodeId START = new InodeId(0);
 
     private final MetadataLog log;
-    private final Executor executor;
+    private final SteppedJob job;
     private final Deque<SessionId> endedSessions;
     private InodeId after = START;
-    private boolean isStepping;
     private boolean isSessionMissing;
     private int idleTicks;
 
     public RemovalDriver(MetadataLog log, Executor executor) {
         this.log = log;
-        this.executor = executor;
+        this.job = new SteppedJob(log, executor);
         this.endedSessions = new ArrayDeque<>(log.read(RemovalDriver::endedSessions));
     }
 
@@ -72,7 +67,7 @@ public final class RemovalDriver {
 
     /** Called ten times a second. */
     public void tick() {
-        if (isStepping) {
+        if (job.isStepping()) {
             return;
         }
         if (endedSessions.isEmpty() && isSessionMissing) {
@@ -81,7 +76,7 @@ public final class RemovalDriver {
         }
         SessionId session = endedSessions.peek();
         if (session != null) {
-            step(
+            job.step(
                     new ReleaseSessionCommand(session),
                     isMoreLeft -> {
                         if (!isMoreLeft) {
@@ -95,29 +90,12 @@ public final class RemovalDriver {
 
     private void removeRows() {
         if (log.read(tables -> tables.usage().hasCarries())) {
-            step(new PassCarriesCommand(), _ -> {});
+            job.step(new PassCarriesCommand(), _ -> {});
         } else if (log.read(tables -> tables.removalsAfter(after, 1)).isEmpty()) {
             after = START;
             idleTicks = IDLE_TICKS;
         } else {
-            step(new RemovalCommand(after, ROWS_MAX), ended -> after = ended);
+            job.step(new RemovalCommand(after, ROWS_MAX), ended -> after = ended);
         }
-    }
-
-    private <T> void step(MetadataCommand<T> command, Consumer<T> next) {
-        isStepping = true;
-        var _ =
-                log.submit(command)
-                        .whenCompleteAsync(
-                                (done, failure) -> {
-                                    isStepping = false;
-                                    if (failure == null) {
-                                        next.accept(done.result());
-                                    } else {
-                                        // The log has reported it. The next tick tries again.
-                                        LOG.debug("{} failed", command.kind(), failure);
-                                    }
-                                },
-                                executor);
     }
 }

@@ -7,17 +7,15 @@ import java.util.concurrent.CompletableFuture;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.log.SteppedJob;
 import org.keelfs.schema.SnapshotRow;
 import org.keelfs.schema.Tables;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Deletes snapshots, one step a tick. The tables have all of the state, so the next leader
  * continues. Confined to the service's executor.
  */
 public final class SnapshotDeletions {
-    private static final Logger LOG = LoggerFactory.getLogger(SnapshotDeletions.class);
 
     /** Rows of one step: about ten milliseconds of work, and a thousand deleted files a second. */
     private static final int ROWS_MAX = 512;
@@ -29,7 +27,7 @@ public final class SnapshotDeletions {
     /** The volumes take turns. */
     private final Deque<Integer> volumes = new ArrayDeque<>();
 
-    private boolean isStepping;
+    private final SteppedJob job;
 
     /** Answers the snapshot, or nothing if it is gone. */
     private record DeleteSnapshotCommand(int volume, int number, long nowMs)
@@ -67,6 +65,7 @@ public final class SnapshotDeletions {
         this.maker = maker;
         this.context = context;
         this.log = context.log();
+        this.job = new SteppedJob(log, context.executor());
         log.read(tables -> tables.snapshots().all()).stream()
                 .filter(SnapshotRow::deleting)
                 .map(SnapshotRow::volume)
@@ -97,26 +96,14 @@ public final class SnapshotDeletions {
 
     /** Called ten times a second. */
     public void tick() {
-        Integer volume = isStepping ? null : volumes.poll();
+        Integer volume = job.isStepping() ? null : volumes.poll();
         if (volume == null) {
             return;
         }
-        isStepping = true;
-        var _ =
-                log.submit(new DeletionStepCommand(volume))
-                        .whenCompleteAsync(
-                                (step, failure) -> {
-                                    isStepping = false;
-                                    if (failure != null) {
-                                        // The log has reported it. A later tick tries again.
-                                        LOG.debug(
-                                                "A step of the deletion of a snapshot failed",
-                                                failure);
-                                    }
-                                    if (failure != null || step.result()) {
-                                        enqueue(volume);
-                                    }
-                                },
-                                context.executor());
+        if (log.read(tables -> tables.snapshots().of(volume)).stream()
+                .anyMatch(SnapshotRow::deleting)) {
+            enqueue(volume);
+            job.step(new DeletionStepCommand(volume), _ -> {});
+        }
     }
 }

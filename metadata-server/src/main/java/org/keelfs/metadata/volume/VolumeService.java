@@ -9,6 +9,7 @@ import org.keelfs.metadata.log.CallAnswers;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.log.SteppedJob;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.namespace.VolumeRemovals;
 import org.keelfs.rpc.RpcRequest;
@@ -40,7 +41,7 @@ public final class VolumeService {
     /** The removals take turns. */
     private int lastVolume;
 
-    private boolean isStepping;
+    private final SteppedJob job;
 
     /** One step of a removal. Answers whether the removal is over. */
     private record VolumeStepCommand(int volume) implements MetadataCommand<Boolean> {
@@ -52,6 +53,7 @@ public final class VolumeService {
 
     public VolumeService(ServiceContext context, Sessions sessions, LeaseDriver leases) {
         this.log = context.log();
+        this.job = new SteppedJob(log, context.executor());
         this.executor = context.executor();
         this.clock = context.clock();
         this.sessions = sessions;
@@ -102,7 +104,9 @@ public final class VolumeService {
     /** Does one step. Called ten times a second. */
     public void tick() {
         RemovedVolumeRow row =
-                isStepping ? null : log.read(tables -> tables.removedVolumes().next(lastVolume));
+                job.isStepping()
+                        ? null
+                        : log.read(tables -> tables.removedVolumes().next(lastVolume));
         if (row == null) {
             return;
         }
@@ -113,25 +117,15 @@ public final class VolumeService {
                 leases.evictNow(session.id(), "its volume is removed");
             }
         }
-        isStepping = true;
-        var _ =
-                log.submit(new VolumeStepCommand(volume.id()))
-                        .whenCompleteAsync(
-                                (step, failure) -> {
-                                    isStepping = false;
-                                    if (failure != null) {
-                                        // The log has reported it. The next tick tries again.
-                                        LOG.debug(
-                                                "A step of the removal of '{}' failed",
-                                                volume.name(),
-                                                failure);
-                                    } else if (step.result()) {
-                                        LOG.info(
-                                                "Volume '{}' is removed, with {}",
-                                                volume.name(),
-                                                Plural.of(row.removedInodes(), "inode"));
-                                    }
-                                },
-                                executor);
+        job.step(
+                new VolumeStepCommand(volume.id()),
+                isOver -> {
+                    if (isOver) {
+                        LOG.info(
+                                "Volume '{}' is removed, with {}",
+                                volume.name(),
+                                Plural.of(row.removedInodes(), "inode"));
+                    }
+                });
     }
 }
