@@ -8,11 +8,11 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.audit.AuditLine;
 import org.keelfs.base.Plural;
+import org.keelfs.base.Poll;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
-import org.keelfs.cli.session.AdminConnection;
 import org.keelfs.cli.session.AdminOptions;
 import org.keelfs.cli.session.UnitOptions;
 import org.keelfs.rpc.Rpcs;
@@ -104,7 +104,7 @@ public final class AuditLogCommand {
                         return ExitCode.OK;
                     }
                     for (int i = 0; reply.getEnd() && i < FOLLOW_PAUSES; i++) {
-                        AdminConnection.pause();
+                        Poll.pause(Poll.INTERVAL);
                     }
                     reply =
                             server.call(

@@ -5,12 +5,12 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Plural;
+import org.keelfs.base.Poll;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.TerminalLine;
-import org.keelfs.cli.session.AdminConnection;
 import org.keelfs.cli.session.AdminOptions;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.MetadataProto.FsckFinding;
@@ -120,7 +120,7 @@ public final class FsckCommand implements Callable<Integer> {
                     break;
                 }
                 line.show(reply.getRows(), reply.getRowsMax(), reply.getDoing());
-                AdminConnection.pause();
+                Poll.pause(Poll.INTERVAL);
                 reply =
                         server.call(
                                 Rpcs.FSCK, request.setRun(reply.getRun()).setAfter(found).build());

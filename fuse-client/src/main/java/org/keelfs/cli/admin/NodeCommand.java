@@ -2,10 +2,10 @@ package org.keelfs.cli.admin;
 
 import java.time.Duration;
 import java.util.concurrent.Callable;
-import java.util.concurrent.TimeUnit;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
+import org.keelfs.base.Poll;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
@@ -114,7 +114,7 @@ public class NodeCommand {
                     shown = text;
                 }
             }
-            TimeUnit.MILLISECONDS.sleep(LOOK_MS);
+            Poll.pause(Duration.ofMillis(LOOK_MS));
         }
     }
 
@@ -221,7 +221,7 @@ public class NodeCommand {
                     System.err.println(text);
                     shown = text;
                 }
-                TimeUnit.MILLISECONDS.sleep(LOOK_MS);
+                Poll.pause(Duration.ofMillis(LOOK_MS));
                 // Only ask for progress. To repeat the order would undo a `drain --stop` of another
                 // administrator.
                 reply = server.changeNode(request.setId(reply.getNode()).setWaits(true).build());

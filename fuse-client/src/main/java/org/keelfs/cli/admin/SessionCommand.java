@@ -2,9 +2,9 @@ package org.keelfs.cli.admin;
 
 import java.time.Duration;
 import java.util.concurrent.Callable;
-import java.util.concurrent.TimeUnit;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Poll;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
@@ -87,7 +87,7 @@ public final class SessionCommand {
                 for (int attempt = 1;
                         attempt < ATTEMPTS_MAX && reply.getErrno() == Errno.EBUSY.number();
                         attempt++) {
-                    TimeUnit.SECONDS.sleep(PAUSE_S);
+                    Poll.pause(Duration.ofSeconds(PAUSE_S));
                     reply = server.evictSession(id);
                 }
                 if (reply.getErrno() != 0

@@ -3,11 +3,11 @@ package org.keelfs.cli.admin;
 import java.util.concurrent.Callable;
 import org.keelfs.base.Endpoints;
 import org.keelfs.base.Plural;
+import org.keelfs.base.Poll;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
-import org.keelfs.cli.session.AdminConnection;
 import org.keelfs.cli.session.AdminOptions;
 import org.keelfs.cli.volume.VolumeListing;
 import org.keelfs.report.ClusterHealth;
@@ -76,7 +76,7 @@ public final class StatusCommand implements Callable<Integer> {
                                                     "storage nodes are"),
                                             waitNodes));
                 }
-                AdminConnection.pause();
+                Poll.pause(Poll.INTERVAL);
                 status = server.status();
             }
             status = server.countedStatus();

@@ -4,11 +4,13 @@ import java.io.IOException;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
+import org.keelfs.base.Poll;
 import org.keelfs.cli.mount.MountCommand;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.session.VolumeSession;
@@ -112,11 +114,7 @@ final class BlockServe implements Callable<Integer> {
         long before;
         do {
             before = progress.getAsLong();
-            try {
-                TimeUnit.SECONDS.sleep(STUCK_SECONDS);
-            } catch (InterruptedException _) {
-                return;
-            }
+            Poll.pause(Duration.ofSeconds(STUCK_SECONDS));
         } while (progress.getAsLong() != before);
         System.err.println(
                 "keelfs block serve: the servers do not answer; the writes to "

@@ -14,6 +14,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Endpoints;
 import org.keelfs.base.Plural;
+import org.keelfs.base.Poll;
 import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.Launcher;
 import org.keelfs.cli.output.CliException;
@@ -85,7 +86,7 @@ public final class CoordCommand implements Callable<Integer> {
         var server = new FutureTask<>(() -> Launcher.runServer("metadata-server", config));
         var _ = Thread.ofPlatform().name("keelfs-coord").start(server);
         while (!server.isDone() && !cluster.isListening(SharedDirectory.SERVER)) {
-            AdminConnection.pause();
+            Poll.pause(Poll.INTERVAL);
         }
         if (!server.isDone()) {
             setUp(cluster, replicas, server, beganNs);
@@ -190,7 +191,7 @@ public final class CoordCommand implements Callable<Integer> {
                         throw e;
                     }
                 }
-                AdminConnection.pause();
+                Poll.pause(Poll.INTERVAL);
             }
         }
     }
@@ -230,7 +231,7 @@ public final class CoordCommand implements Callable<Integer> {
                         .start();
         try {
             while (child.isAlive() && !server.isDone()) {
-                AdminConnection.pause();
+                Poll.pause(Poll.INTERVAL);
             }
             // Ctrl-C reaches the child too, and the child ends sooner than the server.
             if (server.isDone() || child.exitValue() == EXIT_INTERRUPTED) {

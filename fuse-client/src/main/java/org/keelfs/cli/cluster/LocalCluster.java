@@ -16,11 +16,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.AtomicFile;
+import org.keelfs.base.Poll;
 import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
-import org.keelfs.cli.session.AdminConnection;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.Role;
 
@@ -157,7 +157,7 @@ final class LocalCluster {
                 file.close();
                 throw new IOException("another up or down is at work in " + directory);
             }
-            AdminConnection.pause();
+            Poll.pause(Poll.INTERVAL);
         }
         return file;
     }
@@ -373,7 +373,7 @@ final class LocalCluster {
             if (!ConfigFiles.isTaken(host, port)) {
                 return false;
             }
-            AdminConnection.pause();
+            Poll.pause(Poll.INTERVAL);
         }
         return true;
     }

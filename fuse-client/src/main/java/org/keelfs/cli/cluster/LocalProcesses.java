@@ -9,10 +9,10 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import org.keelfs.base.Poll;
 import org.keelfs.cli.host.Launcher;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
-import org.keelfs.cli.session.AdminConnection;
 
 /**
  * The processes of a local cluster, which go on when this command ends. Their ids are in files.
@@ -121,7 +121,7 @@ final class LocalProcesses {
         List<String> left = askToEnd(names, seconds);
         if (!left.isEmpty()) {
             signal("KILL", left);
-            AdminConnection.pause();
+            Poll.pause(Poll.INTERVAL);
         }
         return left;
     }
@@ -147,7 +147,7 @@ final class LocalProcesses {
                 System.err.println("waiting for " + String.join(" ", left));
                 tellS += LocalStart.PROGRESS_S;
             }
-            AdminConnection.pause();
+            Poll.pause(Poll.INTERVAL);
             left = running(names);
         }
         return left;

@@ -10,6 +10,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.keelfs.base.Endpoints;
 import org.keelfs.base.Plural;
+import org.keelfs.base.Poll;
 import org.keelfs.cli.admin.StatusCommand;
 import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.Launcher;
@@ -78,7 +79,7 @@ final class LocalStart {
         try (var server = new AdminConnection(admin)) {
             StatusReply status = await(server, "the metadata server");
             while (!awaitedServers(status).isEmpty()) {
-                AdminConnection.pause();
+                Poll.pause(Poll.INTERVAL);
                 status = await(server, String.join(" ", awaitedServers(status)));
             }
             if (servers.size() > 1) {
@@ -95,7 +96,7 @@ final class LocalStart {
             }
             while (heard(status)
                     < size.nodes() - failed.stream().filter(LocalStart::isNode).count()) {
-                AdminConnection.pause();
+                Poll.pause(Poll.INTERVAL);
                 status = await(server, "storage nodes");
             }
         }
@@ -103,7 +104,7 @@ final class LocalStart {
             while (!MountPoint.isAlive(mountPoint(name))) {
                 look(name);
                 startMount(name);
-                AdminConnection.pause();
+                Poll.pause(Poll.INTERVAL);
             }
         }
     }
@@ -198,7 +199,7 @@ final class LocalStart {
                     throw e;
                 }
             }
-            AdminConnection.pause();
+            Poll.pause(Poll.INTERVAL);
         }
     }
 

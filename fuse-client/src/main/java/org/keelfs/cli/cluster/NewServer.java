@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Endpoints;
+import org.keelfs.base.Poll;
 import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.JoinClient;
 import org.keelfs.cli.host.ServerProcess;
@@ -149,7 +150,7 @@ final class NewServer {
                     }
                     return true;
                 }
-                AdminConnection.pause();
+                Poll.pause(Poll.INTERVAL);
             }
         }
         System.err.printf(

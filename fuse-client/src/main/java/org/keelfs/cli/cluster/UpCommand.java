@@ -2,13 +2,14 @@ package org.keelfs.cli.cluster;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Poll;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import picocli.CommandLine;
@@ -212,6 +213,6 @@ public final class UpCommand implements Callable<Integer> {
         Runnable down = () -> Runtime.getRuntime().halt(down(dir));
         Runtime.getRuntime().addShutdownHook(new Thread(down, "down"));
         System.out.println("Ctrl-C stops it");
-        TimeUnit.DAYS.sleep(Integer.MAX_VALUE);
+        Poll.pause(Duration.ofDays(Integer.MAX_VALUE));
     }
 }

@@ -3,10 +3,12 @@ package org.keelfs.cli.host;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import org.keelfs.base.Poll;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 
@@ -98,11 +100,11 @@ public final class ChildProcesses implements Services {
     public void run() throws IOException, InterruptedException {
         System.err.println("running; Ctrl-C stops all servers of this host");
         while (true) {
-            TimeUnit.MILLISECONDS.sleep(LOOK_MS);
+            Poll.pause(Duration.ofMillis(LOOK_MS));
             for (Child dead : removeDead()) {
                 System.err.println(end(dead));
                 if (!FINAL_CODES.contains(dead.process.exitValue())) {
-                    TimeUnit.MILLISECONDS.sleep(RESTART_MS);
+                    Poll.pause(Duration.ofMillis(RESTART_MS));
                     start(dead.server);
                 }
             }

@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
+import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.Map;
@@ -13,6 +14,7 @@ import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLHandshakeException;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Endpoints;
+import org.keelfs.base.Poll;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.join.JoinConnection;
@@ -80,7 +82,7 @@ public final class JoinClient {
                         ExitCode.UNREACHABLE,
                         reached ? "no metadata server leads: " + lines : lines);
             }
-            TimeUnit.MILLISECONDS.sleep(PAUSE_MS);
+            Poll.pause(Duration.ofMillis(PAUSE_MS));
         }
     }
 

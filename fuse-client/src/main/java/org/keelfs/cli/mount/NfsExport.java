@@ -11,10 +11,10 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.keelfs.base.AtomicFile;
+import org.keelfs.base.Poll;
 import org.keelfs.cli.host.SystemdServices;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
-import org.keelfs.cli.session.AdminConnection;
 
 /**
  * A mount that other hosts use over NFS.
@@ -183,7 +183,7 @@ record NfsExport(int id, Path mount, String network, boolean readOnly) {
                             "the exports are recorded, but the NFS server does not start: journalctl -u "
                                     + UNIT);
                 }
-                AdminConnection.pause();
+                Poll.pause(Poll.INTERVAL);
             }
         }
     }

@@ -1,16 +1,17 @@
 package org.keelfs.cli.mount;
 
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Poll;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.CliException;
@@ -94,7 +95,7 @@ public final class TopCommand implements Callable<Integer> {
     }
 
     private boolean pause() throws InterruptedException {
-        TimeUnit.SECONDS.sleep(seconds);
+        Poll.pause(Duration.ofSeconds(seconds));
         return true;
     }
 

@@ -9,6 +9,7 @@ import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
+import org.keelfs.base.Poll;
 import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.LoginFiles;
 import org.keelfs.config.TlsFiles;
@@ -67,9 +68,6 @@ public final class AdminConnection implements AutoCloseable {
     /** Timeout for calls that count all chunks. 10 million chunks take a minute. */
     private static final long COUNT_TIMEOUT_MS = 600_000;
 
-    /** Pause between attempts while a server starts. */
-    private static final long RETRY_MS = 100;
-
     /** Broken connections that one call survives. */
     private static final int REPEATS_MAX = 10;
 
@@ -115,7 +113,7 @@ public final class AdminConnection implements AutoCloseable {
     public StatusReply countedStatus() throws InterruptedException {
         StatusReply status = status();
         for (int i = 0; i < COUNTED_LOOKS && !status.getCounted(); i++) {
-            pause();
+            Poll.pause(Poll.INTERVAL);
             status = status();
         }
         return status;
@@ -330,7 +328,7 @@ public final class AdminConnection implements AutoCloseable {
                 }
             }
             check.run();
-            pause();
+            Poll.pause(Poll.INTERVAL);
         }
     }
 
@@ -340,10 +338,6 @@ public final class AdminConnection implements AutoCloseable {
             case UNREACHABLE, DEADLINE, BUSY, NOT_LEADER -> true;
             default -> false;
         };
-    }
-
-    public static void pause() throws InterruptedException {
-        java.util.concurrent.TimeUnit.MILLISECONDS.sleep(RETRY_MS);
     }
 
     /** Makes a call, and repeats it after a failover. The reply may be a refusal. */
@@ -380,7 +374,7 @@ public final class AdminConnection implements AutoCloseable {
                 }
             }
             // A new leader answers BUSY to orders until its nodes have registered.
-            pause();
+            Poll.pause(Poll.INTERVAL);
         }
     }
 

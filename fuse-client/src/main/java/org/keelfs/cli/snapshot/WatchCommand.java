@@ -1,17 +1,18 @@
 package org.keelfs.cli.snapshot;
 
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Poll;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
@@ -100,7 +101,7 @@ public final class WatchCommand implements Callable<Integer> {
                 }
                 warned = true;
             }
-            LockSupport.parkNanos(POLL_NS);
+            Poll.pause(Duration.ofNanos(POLL_NS));
         }
     }
 

@@ -8,6 +8,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Poll;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.host.LoginClient;
 import org.keelfs.cli.host.LoginFiles;
@@ -140,7 +141,7 @@ record PrivateVolume(LoginFiles files, AdminConnection server, String name)
         boolean said = false;
         for (List<String> behind;
                 !(behind = read().getMountsBehindList()).isEmpty();
-                AdminConnection.pause()) {
+                Poll.pause(Poll.INTERVAL)) {
             String mounts = Printable.of(String.join(", ", behind));
             if (System.nanoTime() - deadlineNs > 0) {
                 throw new CliException(

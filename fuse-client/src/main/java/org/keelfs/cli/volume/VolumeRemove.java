@@ -5,12 +5,13 @@ import java.io.IOException;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.Callable;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Plural;
+import org.keelfs.base.Poll;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.host.LoginFiles;
 import org.keelfs.cli.output.CliException;
@@ -127,7 +128,7 @@ final class VolumeRemove implements Callable<Integer> {
                 return;
             }
             line.show(VolumeListing.describe(removal.get()));
-            TimeUnit.MILLISECONDS.sleep(POLL_MS);
+            Poll.pause(Duration.ofMillis(POLL_MS));
         }
     }
 }

@@ -1,10 +1,11 @@
 package org.keelfs.client.block;
 
+import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Poll;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileLock;
 import org.keelfs.model.Attributes;
@@ -73,7 +74,7 @@ final class DeviceLock implements AutoCloseable {
                         "%s is in use by %s"
                                 .formatted(name, names.isEmpty() ? "another host" : names));
             }
-            LockSupport.parkNanos(PAUSE_NS);
+            Poll.pause(Duration.ofNanos(PAUSE_NS));
         }
     }
 

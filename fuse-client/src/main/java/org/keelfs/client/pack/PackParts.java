@@ -3,7 +3,6 @@ package org.keelfs.client.pack;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
@@ -27,14 +26,6 @@ record PackParts(FragmentIo io, VolumeKeys keys, SectorCipher cipher, Executor w
             throw Futures.cause(e) instanceof FsException failure
                     ? failure
                     : new FsException(Errno.EIO, String.valueOf(Futures.cause(e)), e);
-        }
-    }
-
-    static void pause(long ms) {
-        try {
-            TimeUnit.MILLISECONDS.sleep(ms);
-        } catch (InterruptedException e) {
-            throw interrupted();
         }
     }
 

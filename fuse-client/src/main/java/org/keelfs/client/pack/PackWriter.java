@@ -2,6 +2,7 @@ package org.keelfs.client.pack;
 
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -10,6 +11,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Poll;
 import org.keelfs.buffer.BudgetExceededException;
 import org.keelfs.buffer.BufferPool;
 import org.keelfs.buffer.PayloadBuffer;
@@ -147,7 +149,7 @@ final class PackWriter {
         FragmentIo io = pack.parts().io();
         NodeAnswer answer = PackParts.await(write.answer);
         for (int attempt = 1; answer.reply() == null && attempt < ATTEMPTS; attempt++) {
-            PackParts.pause(attempt * PAUSE_MS);
+            Poll.pause(Duration.ofMillis(attempt * PAUSE_MS));
             answer =
                     PackParts.await(
                             io.ask(pack.refresh().holders().get(write.fragment), write.request));

@@ -2,6 +2,7 @@ package org.keelfs.client.pack;
 
 import com.google.protobuf.ByteString;
 import java.security.MessageDigest;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Executor;
@@ -11,6 +12,7 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Poll;
 import org.keelfs.buffer.BufferPool;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.pack.PackResult.Fate;
@@ -225,7 +227,7 @@ public final class Packer implements AutoCloseable {
                     throw e;
                 }
                 LOG.info("A chunk is packed anew: {}", e.getMessage());
-                PackParts.pause(count * PAUSE_MS);
+                Poll.pause(Duration.ofMillis(count * PAUSE_MS));
             }
         }
     }

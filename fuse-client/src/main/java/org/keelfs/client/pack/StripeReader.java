@@ -1,6 +1,7 @@
 package org.keelfs.client.pack;
 
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -8,6 +9,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Poll;
 import org.keelfs.client.pack.FragmentReads.FragmentRows;
 import org.keelfs.client.quorum.FragmentIo;
 import org.keelfs.crypto.DamagedSectorException;
@@ -129,7 +131,7 @@ final class StripeReader {
             if ((!moved && !waits) || io.deadlines().isOver(deadlineNs)) {
                 throw lost(places, attempt);
             }
-            PackParts.pause(pauseMs);
+            Poll.pause(Duration.ofMillis(pauseMs));
         }
     }
 

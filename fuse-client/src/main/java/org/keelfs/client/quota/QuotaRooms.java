@@ -1,14 +1,15 @@
 package org.keelfs.client.quota;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Poll;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.quota.QuotaLedger.Found;
@@ -145,10 +146,11 @@ final class QuotaRooms {
     /** No allowance covers a large call. So the large calls of all mounts take turns. */
     private long awaitTurn() {
         long turn = ThreadLocalRandom.current().nextLong();
-        long deadlineNs = System.nanoTime() + TURN_WAIT_NS;
-        while (!askForTurn(turn, false) && System.nanoTime() - deadlineNs < 0) {
-            LockSupport.parkNanos(TURN_PAUSE_NS);
-        }
+        boolean _ =
+                Poll.until(
+                        Duration.ofNanos(TURN_WAIT_NS),
+                        Duration.ofNanos(TURN_PAUSE_NS),
+                        () -> askForTurn(turn, false));
         return turn;
     }
 

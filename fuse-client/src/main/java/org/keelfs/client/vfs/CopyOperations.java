@@ -1,11 +1,12 @@
 package org.keelfs.client.vfs;
 
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.locks.LockSupport;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Poll;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.data.FileData;
@@ -150,7 +151,7 @@ final class CopyOperations {
                     return;
                 }
             }
-            LockSupport.parkNanos(MOVE_PAUSE_NS);
+            Poll.pause(Duration.ofNanos(MOVE_PAUSE_NS));
         }
         throw new FsException(Errno.EBUSY, "its chunks are being healed: try again later");
     }

@@ -42,6 +42,35 @@ final class TidyTest {
      */
     private static final Map<String, Integer> LONGER_METHODS = Map.of();
 
+    /** The classes of the product that sleep or park by themselves. A ratchet: no new ones. */
+    private static final Set<String> SLEEPERS =
+            Set.of(
+                    "BootWaits",
+                    "ChunkIndex",
+                    "ChunkIo",
+                    "CleanCache",
+                    "ClientStack",
+                    "FragmentSources",
+                    "KernelInvalidation",
+                    "KernelMount",
+                    "KernelNames",
+                    "LeaseEntry",
+                    "LockCalls",
+                    "LostAndFound",
+                    "MissedWrites",
+                    "MovedFiles",
+                    "Notifier",
+                    "OldGeneration",
+                    "OpenFiles",
+                    "OpenPort",
+                    "Poll",
+                    "RaftLink",
+                    "ReplicaPuller",
+                    "SharedChunks",
+                    "SharedDevice",
+                    "SharedIo",
+                    "TruncateBarrier");
+
     private static final int MUTABLE_FIELDS_MAX = 8;
 
     /** Classes with more fields that are not final. A ratchet as above. */
@@ -339,6 +368,20 @@ final class TidyTest {
                         }
                     });
         }
+        assertTidy();
+    }
+
+    @Test
+    void waitsUsePoll() {
+        var sleeps = Pattern.compile("\\.sleep\\(|parkNanos\\(").asPredicate();
+        FILES.forEach(
+                (name, lines) ->
+                        complainIf(
+                                isProduct(name)
+                                        && lines.stream().anyMatch(sleeps)
+                                                != SLEEPERS.contains(simpleName(name)),
+                                name,
+                                "use Poll, and keep the class out of SLEEPERS"));
         assertTidy();
     }
 

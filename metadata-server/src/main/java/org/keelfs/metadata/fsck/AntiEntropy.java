@@ -1,5 +1,6 @@
 package org.keelfs.metadata.fsck;
 
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -7,7 +8,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.keelfs.base.Plural;
@@ -61,7 +61,7 @@ final class AntiEntropy implements Runnable, TableCheck.Steps {
                 throw e;
             } catch (RuntimeException e) {
                 LOG.warn("Comparing replicas has failed. The next try is in {} s", RETRY_S, e);
-                TimeUnit.SECONDS.sleep(RETRY_S);
+                CheckWaits.pause(Duration.ofSeconds(RETRY_S));
             }
         } catch (CancellationException | InterruptedException _) {
             LOG.debug("The replicas will be compared later");
@@ -141,13 +141,7 @@ final class AntiEntropy implements Runnable, TableCheck.Steps {
     /** Leaves half of the time to others. */
     @Override
     public void onRows(int count) {
-        try {
-            TimeUnit.NANOSECONDS.sleep(parts.clock().nanoTime() - stepNs);
-        } catch (InterruptedException e) {
-            var cancelled = new CancellationException();
-            cancelled.initCause(e);
-            throw cancelled;
-        }
+        CheckWaits.pause(Duration.ofNanos(parts.clock().nanoTime() - stepNs));
         stepNs = parts.clock().nanoTime();
     }
 }

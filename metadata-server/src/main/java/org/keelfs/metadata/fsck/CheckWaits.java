@@ -1,9 +1,12 @@
 package org.keelfs.metadata.fsck;
 
+import java.time.Duration;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Poll;
 
 /** Waits of a check or a catch-up. */
 final class CheckWaits {
@@ -20,6 +23,17 @@ final class CheckWaits {
             throw new CompletionException(e.getCause());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
+            var cancelled = new CancellationException();
+            cancelled.initCause(e);
+            throw cancelled;
+        }
+    }
+
+    /** Sleeps for this time. An interrupt cancels the check. */
+    static void pause(Duration time) {
+        try {
+            Poll.pause(time);
+        } catch (FsException e) {
             var cancelled = new CancellationException();
             cancelled.initCause(e);
             throw cancelled;

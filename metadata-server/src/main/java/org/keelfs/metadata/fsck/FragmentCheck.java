@@ -1,11 +1,11 @@
 package org.keelfs.metadata.fsck;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -152,7 +152,7 @@ final class FragmentCheck {
                     return String.valueOf(cause.getMessage());
                 }
             }
-            TimeUnit.MILLISECONDS.sleep(PAUSE_MS);
+            CheckWaits.pause(Duration.ofMillis(PAUSE_MS));
         }
     }
 }

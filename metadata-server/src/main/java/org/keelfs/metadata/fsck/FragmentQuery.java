@@ -1,6 +1,7 @@
 package org.keelfs.metadata.fsck;
 
 import com.google.protobuf.Message;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -11,7 +12,6 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
@@ -150,7 +150,7 @@ final class FragmentQuery {
         Set<NodeId> open = new TreeSet<>(requests.keySet());
         open.removeAll(silent);
         for (int attempt = 0; attempt < ATTEMPTS && !open.isEmpty(); attempt++) {
-            TimeUnit.MILLISECONDS.sleep(attempt * PAUSE_MS);
+            CheckWaits.pause(Duration.ofMillis(attempt * PAUSE_MS));
             Map<NodeId, CompletableFuture<Optional<R>>> calls = new TreeMap<>();
             open.forEach(
                     node ->

@@ -1,5 +1,6 @@
 package org.keelfs.metadata.fsck;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -9,7 +10,6 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -121,7 +121,7 @@ final class ReplicaCheck {
         List<Verdict> before = suspects;
         List<Verdict> bad = List.of();
         for (int i = 0; i < PAUSES_S.length && !before.isEmpty(); i++) {
-            TimeUnit.SECONDS.sleep(PAUSES_S[i]);
+            CheckWaits.pause(Duration.ofSeconds(PAUSES_S[i]));
             Map<ChunkId, Verdict> earlier = new HashMap<>();
             before.forEach(verdict -> earlier.put(verdict.row().id(), verdict));
             before = lookAt(before.stream().map(v -> v.row().id()).toList());

@@ -1,5 +1,6 @@
 package org.keelfs.metadata.fsck;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -7,7 +8,6 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -267,7 +267,7 @@ final class ReplicaSearch {
 
     private void pause() throws InterruptedException {
         steps.onRows(0);
-        TimeUnit.MILLISECONDS.sleep(PAUSE_MS);
+        CheckWaits.pause(Duration.ofMillis(PAUSE_MS));
     }
 
     private long counter(Counter counter) {
