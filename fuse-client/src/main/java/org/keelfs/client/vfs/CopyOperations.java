@@ -191,13 +191,14 @@ final class CopyOperations {
                 long _ =
                         files.write(
                                 call,
-                                range.target,
-                                range.targetHandle,
-                                range.to + copied,
-                                buffer,
-                                0,
-                                call.mustKillSuidGid(),
-                                false);
+                                new FileOperations.Write(
+                                        range.target,
+                                        range.targetHandle,
+                                        range.to + copied,
+                                        buffer,
+                                        0,
+                                        call.mustKillSuidGid(),
+                                        false));
             } catch (FsException e) {
                 if (e.errno() != Errno.EDQUOT || copied == 0) {
                     throw e;

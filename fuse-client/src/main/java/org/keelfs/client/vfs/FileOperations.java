@@ -1,6 +1,7 @@
 package org.keelfs.client.vfs;
 
 import java.nio.ByteBuffer;
+import java.util.OptionalLong;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
@@ -33,8 +34,8 @@ import org.keelfs.model.InodeId;
 
 /** Contents of open files: read, write and fsync. */
 final class FileOperations {
-    /** Returned instead of an offset: pages or capabilities must be dropped before the write. */
-    private static final int AGAIN = -1;
+    /** A count of filled pages that lets a write go on whatever readers do. */
+    private static final int ANY_FILLS = -1;
 
     private final NamespaceWriter writer;
     private final Leases leases;
@@ -186,19 +187,10 @@ final class FileOperations {
         return count;
     }
 
-    private record Write(
-            long offset,
-            boolean append,
-            ByteBuffer source,
-            boolean killSuidGid,
-            boolean fromPageCache) {}
-
     /**
-     * Returns the offset of the written bytes. At the end of a quota the limit of the buffer is
-     * lowered to what was written.
+     * One request to write. {@link org.keelfs.client.api.FileSystem#write} describes the fields.
      */
-    long write(
-            Call call,
+    record Write(
             InodeId inode,
             long handle,
             long offset,
@@ -206,52 +198,92 @@ final class FileOperations {
             int flags,
             boolean killSuidGid,
             boolean fromPageCache) {
-        boolean sync = (flags & (OpenFlags.SYNC | OpenFlags.DATA_SYNC)) != 0;
+        boolean append() {
+            return (flags & OpenFlags.APPEND) != 0 && !fromPageCache;
+        }
+    }
+
+    /**
+     * Returns the offset of the written bytes. At the end of a quota the limit of the buffer is
+     * lowered to what was written.
+     */
+    long write(Call call, Write write) {
+        boolean sync = (write.flags & (OpenFlags.SYNC | OpenFlags.DATA_SYNC)) != 0;
         if (sync) {
             call.beforeWait();
         }
-        boolean append = (flags & OpenFlags.APPEND) != 0 && !fromPageCache;
-        if (fromPageCache) {
-            notePage(inode);
+        if (write.fromPageCache) {
+            notePage(write.inode);
         }
-        var write = new Write(offset, append, source, killSuidGid, fromPageCache);
-        FileState pastPages = fromPageCache ? null : stateOfDirect(handle);
-        long beganNs = System.nanoTime();
-        // The kernel takes the capabilities of a program away only before a write into its pages.
-        boolean harmless = pastPages == null;
-        long at;
-        do {
-            // Not under the lease: a page that is being filled may wait for another lease.
-            long fills = pastPages == null ? 0 : dropPages(call, pastPages, write);
-            boolean anyway = System.nanoTime() - beganNs > KernelPages.ROUNDS_NS;
-            // Writes are served during a recall too. A buffered write keeps a partly filled page
-            // locked until its answer, and the invalidation of the recall waits for this page.
-            try (LeaseUse _ = reader.use(call, inode, LeaseMode.WRITE, true);
-                    Reservation room =
-                            fromPageCache
-                                    ? Reservation.none()
-                                    : quotas.write(call, inode, offset, append, source)) {
-                harmless = harmless || !xattrs.mayHaveCapabilities(inode);
-                if (!harmless) {
-                    at = AGAIN;
-                } else if (pastPages == null) {
-                    at = writeUnderLease(call, inode, handle, write);
-                } else {
-                    at = writePastPages(call, pastPages, handle, write, anyway ? -1 : fills);
-                }
-                if (at != AGAIN) {
-                    room.use();
-                }
-            }
-            if (!harmless) {
-                xattrs.dropCapabilities(call, inode);
-                harmless = true;
-            }
-        } while (at == AGAIN);
+        FileState direct = write.fromPageCache ? null : stateOfDirect(write.handle);
+        long at = direct == null ? writeCached(call, write) : writeDirect(call, direct, write);
         if (sync) {
-            fsync(call, inode, handle, (flags & OpenFlags.SYNC) != OpenFlags.SYNC);
+            fsync(
+                    call,
+                    write.inode,
+                    write.handle,
+                    (write.flags & OpenFlags.SYNC) != OpenFlags.SYNC);
         }
         return at;
+    }
+
+    /**
+     * The bytes have passed through the page cache, so the kernel has kept its pages and the file's
+     * capabilities right.
+     */
+    private long writeCached(Call call, Write write) {
+        try (LeaseUse _ = useLease(call, write);
+                Reservation quota = reserveQuota(call, write)) {
+            long at = writeUnderLease(call, write);
+            quota.use();
+            return at;
+        }
+    }
+
+    /**
+     * The bytes bypass the page cache. So this mount drops the kernel's pages and the file's
+     * capabilities first.
+     */
+    private long writeDirect(Call call, FileState state, Write write) {
+        long beganNs = System.nanoTime();
+        boolean mayHaveCapabilities = true;
+        while (true) {
+            // Not under the lease: a page that is being filled may wait for another lease.
+            long fills = dropPages(call, state, write);
+            boolean isStarved = System.nanoTime() - beganNs > KernelPages.ROUNDS_NS;
+            try (LeaseUse _ = useLease(call, write);
+                    Reservation quota = reserveQuota(call, write)) {
+                mayHaveCapabilities =
+                        mayHaveCapabilities && xattrs.mayHaveCapabilities(write.inode);
+                if (!mayHaveCapabilities) {
+                    OptionalLong at =
+                            writeUnlessFilled(call, state, write, isStarved ? ANY_FILLS : fills);
+                    if (at.isPresent()) {
+                        quota.use();
+                        return at.getAsLong();
+                    }
+                }
+            }
+            if (mayHaveCapabilities) {
+                xattrs.dropCapabilities(call, write.inode);
+                mayHaveCapabilities = false;
+            }
+        }
+    }
+
+    /**
+     * Writes are served during a recall too. A buffered write keeps a partly filled page locked
+     * until its answer, and the invalidation of the recall waits for this page.
+     */
+    private LeaseUse useLease(Call call, Write write) {
+        return reader.use(call, write.inode, LeaseMode.WRITE, true);
+    }
+
+    /** A mapped page never extends its file, so it needs no quota. */
+    private Reservation reserveQuota(Call call, Write write) {
+        return write.fromPageCache
+                ? Reservation.none()
+                : quotas.write(call, write.inode, write.offset, write.append(), write.source);
     }
 
     /** State of the file when this handle writes past the kernel's pages, else null. */
@@ -273,20 +305,22 @@ final class FileOperations {
         return fills;
     }
 
-    /** Returns AGAIN when a page was filled after the kernel dropped its pages. */
-    private long writePastPages(Call call, FileState state, long handle, Write write, long fills) {
+    /** Returns the offset, or nothing when a page was filled after the kernel dropped its pages. */
+    private OptionalLong writeUnlessFilled(Call call, FileState state, Write write, long fills) {
         long stamp = state.pages.beginWrite(call, fills);
         if (stamp == 0) {
-            return AGAIN;
+            return OptionalLong.empty();
         }
         try {
-            return writeUnderLease(call, state.inode, handle, write);
+            return OptionalLong.of(writeUnderLease(call, write));
         } finally {
             state.pages.endWrite(stamp);
         }
     }
 
-    private long writeUnderLease(Call call, InodeId inode, long handle, Write write) {
+    private long writeUnderLease(Call call, Write write) {
+        InodeId inode = write.inode;
+        long handle = write.handle;
         CachedInode known = cache.inode(inode);
         if (known != null && !write.fromPageCache()) {
             InodeFlags.requireMayWrite(known.attributes());

@@ -505,7 +505,15 @@ public final class Vfs implements FileSystem {
         int start = source.position();
         long at =
                 files.write(
-                        call, in(inode), handle, offset, source, flags, killSuidGid, fromPageCache);
+                        call,
+                        new FileOperations.Write(
+                                in(inode),
+                                handle,
+                                offset,
+                                source,
+                                flags,
+                                killSuidGid,
+                                fromPageCache));
         int count = source.limit() - start;
         sizes.note(inode);
         if (at != offset && count > 0) {
