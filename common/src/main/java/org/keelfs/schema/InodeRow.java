@@ -20,7 +20,7 @@ import org.keelfs.model.InodeId;
  * @param linkable made by O_TMPFILE and never linked: link(2) may give it a name although its link
  *     count is 0
  * @param touchedAt the newest suspension during which it was changed or locked ({@link
- *     Suspensions})
+ *     org.keelfs.namespace.Suspensions})
  */
 public record InodeRow(
         Attributes attributes,

@@ -11,7 +11,7 @@ import org.keelfs.model.Name;
 /**
  * One name of a tree, with what export and import carry of its inode.
  *
- * @param rdev as in {@link Attributes}
+ * @param rdev as in {@link org.keelfs.model.Attributes}
  * @param size of a regular file
  * @param target of a symbolic link, one char for each byte
  * @param linkTo an earlier path of the same inode; the entry then has no bytes. A link to the
