@@ -1,14 +1,16 @@
 package org.keelfs.client.lease;
 
+import com.github.benmanes.caffeine.cache.Caffeine;
 import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
 
 /** The leases of a mount by inode. Thread-safe. */
 final class LeaseEntries {
-    private final ConcurrentHashMap<InodeId, LeaseEntry> entries = new ConcurrentHashMap<>();
+    /** Without eviction or expiry: a lease must be returned, and the server limits their number. */
+    private final Map<InodeId, LeaseEntry> entries =
+            Caffeine.newBuilder().<InodeId, LeaseEntry>build().asMap();
 
     @Nullable LeaseEntry get(InodeId inode) {
         return entries.get(inode);

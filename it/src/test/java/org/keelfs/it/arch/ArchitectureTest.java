@@ -482,7 +482,7 @@ final class ArchitectureTest {
 
         @Test
         void caffeineStaysInTheCaches() {
-            only("com.github.benmanes..", "client.cache..", "metadata.store..");
+            only("com.github.benmanes..", "client.cache..", "client.lease", "metadata.store..");
         }
 
         @Test
