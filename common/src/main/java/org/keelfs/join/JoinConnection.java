@@ -149,7 +149,7 @@ public final class JoinConnection implements AutoCloseable {
             }
             chain[0].checkValidity();
             if (PeerIdentity.of(chain[0]).role() != Role.METADATA) {
-                throw new CertificateException("this is no metadata server");
+                throw new CertificateException("this is not a metadata server");
             }
         }
 

@@ -76,7 +76,7 @@ public record JoinToken(List<InetSocketAddress> servers, String authority, OneTi
             // The message below covers this case too.
         }
         throw new FsException(
-                Errno.EINVAL, "this is no complete token; `keelfs cluster invite` prints one");
+                Errno.EINVAL, "this is not a complete token; `keelfs cluster invite` prints one");
     }
 
     private static List<InetSocketAddress> servers(ByteBuffer bytes) {

@@ -61,7 +61,7 @@ public record LoginToken(String user, JoinToken cluster) {
             // The message below covers this case too.
         }
         throw new FsException(
-                Errno.EINVAL, "this is no complete token; `keelfs user add` prints one");
+                Errno.EINVAL, "this is not a complete token; `keelfs user add` prints one");
     }
 
     public String encoded() {

@@ -86,7 +86,7 @@ final class ErrorPrinter {
             case EISDIR -> "the name is that of a directory";
             case ENAMETOOLONG -> "a name has more than 255 bytes";
             case ENOENT -> "no such file or directory";
-            case ENOTDIR -> "a part of the path is no directory";
+            case ENOTDIR -> "a part of the path is not a directory";
             case EDQUOT -> "a quota is exceeded";
             case EROFS -> "you may only read this volume";
             case ENODEV -> "the volume was removed";

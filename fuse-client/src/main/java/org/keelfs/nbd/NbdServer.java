@@ -126,7 +126,7 @@ public final class NbdServer implements AutoCloseable {
         FsException.require(
                 (mode & TYPE_MASK) == TYPE_SOCKET,
                 Errno.EEXIST,
-                socket + " exists and is no socket");
+                socket + " exists and is not a socket");
         try (SocketChannel probe = SocketChannel.open(StandardProtocolFamily.UNIX)) {
             // A blocking connect would wait for a server whose backlog is full.
             probe.configureBlocking(false);

@@ -183,7 +183,8 @@ final class GroupMembership implements AutoCloseable {
             // The first server closes its connections when it begins the group.
             boolean late = System.nanoTime() - ledNs > QUIET_NS;
             if (late && (file == null || file.stage() == MemberFile.Stage.JOINING)) {
-                limited.say("unanswered", config.name() + " is no member yet: " + e.getMessage());
+                limited.say(
+                        "unanswered", config.name() + " is not a member yet: " + e.getMessage());
             }
         } catch (IOException | RuntimeException | Error e) {
             if (!thread.isShutdown()) {

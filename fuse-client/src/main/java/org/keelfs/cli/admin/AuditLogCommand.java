@@ -1,6 +1,8 @@
 package org.keelfs.cli.admin;
 
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.function.Function;
 import java.util.stream.Collectors;
@@ -144,6 +146,11 @@ public final class AuditLogCommand {
     static final class Verify implements Callable<Integer> {
         @Mixin AdminOptions admin = new AdminOptions();
 
+        @Option(names = "--json", description = "Print one JSON object.")
+        boolean json;
+
+        private record Verification(long entries, String since, List<String> findings) {}
+
         @Option(
                 names = "--since",
                 paramLabel = "TIME",
@@ -156,13 +163,17 @@ public final class AuditLogCommand {
             var request = AuditVerifyRequest.newBuilder().setSinceMs(sinceMs(since));
             long entries = 0;
             long findings = 0;
+            List<String> listed = new ArrayList<>();
             long oldestMs = System.currentTimeMillis();
             try (var server = admin.connect()) {
                 AuditVerifyReply reply;
                 do {
                     reply = server.call(Rpcs.AUDIT_VERIFY, request.build());
                     reply.getFindingsList()
-                            .forEach(finding -> System.out.println(Printable.of(finding)));
+                            .forEach(
+                                    json
+                                            ? listed::add
+                                            : finding -> System.out.println(Printable.of(finding)));
                     findings += reply.getFindingsCount();
                     entries += reply.getEntries();
                     oldestMs =
@@ -172,11 +183,15 @@ public final class AuditLogCommand {
                     request.setCursor(reply.getCursor());
                 } while (reply.hasCursor());
             }
-            System.out.printf(
-                    "%s since %s: %s%n",
-                    Plural.of(entries, "entry", "entries"),
-                    AuditLine.time(oldestMs),
-                    findings == 0 ? "intact" : Plural.of(findings, "finding"));
+            if (json) {
+                JsonOutput.print(new Verification(entries, AuditLine.time(oldestMs), listed));
+            } else {
+                System.out.printf(
+                        "%s since %s: %s%n",
+                        Plural.of(entries, "entry", "entries"),
+                        AuditLine.time(oldestMs),
+                        findings == 0 ? "intact" : Plural.of(findings, "finding"));
+            }
             return findings == 0 ? ExitCode.OK : ExitCode.UNHEALTHY;
         }
     }

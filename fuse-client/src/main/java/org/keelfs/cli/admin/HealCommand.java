@@ -4,6 +4,7 @@ import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Plural;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.session.AdminOptions;
 import org.keelfs.cli.session.UnitOptions;
 import org.keelfs.report.ClusterHealth;
@@ -60,11 +61,32 @@ public final class HealCommand implements Callable<Integer> {
     static final class Status implements Callable<Integer> {
         @Mixin AdminOptions admin = new AdminOptions();
 
+        @Option(names = "--json", description = "Print one JSON object.")
+        boolean json;
+
+        private record HealingStatus(
+                boolean replicated,
+                long healedChunks,
+                long healedBytes,
+                long healingChunks,
+                long bytesPerSecond) {}
+
         @Override
         public Integer call() throws Exception {
             try (var server = admin.connect()) {
                 var status = server.countedStatus();
                 var health = new ClusterHealth(status);
+                int code = health.isReplicated() ? ExitCode.OK : ExitCode.UNHEALTHY;
+                if (json) {
+                    JsonOutput.print(
+                            new HealingStatus(
+                                    health.isReplicated(),
+                                    status.getHealedChunks(),
+                                    status.getHealedBytes(),
+                                    status.getHealingChunks(),
+                                    status.getHealingBytesPerSecond()));
+                    return code;
+                }
                 System.out.println(health.replicas());
                 System.out.printf(
                         "%s; %s (%s) healed, %d in progress, rate limit %s/s per node%n",
@@ -73,7 +95,7 @@ public final class HealCommand implements Callable<Integer> {
                         Units.bytes(status.getHealedBytes()),
                         status.getHealingChunks(),
                         Units.bytes(status.getHealingBytesPerSecond()));
-                return health.isReplicated() ? ExitCode.OK : ExitCode.UNHEALTHY;
+                return code;
             }
         }
     }

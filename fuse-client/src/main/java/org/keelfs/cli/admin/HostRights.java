@@ -76,6 +76,6 @@ public final class HostRights {
             // The message below covers this case too.
         }
         throw new CliException(
-                ExitCode.USAGE, "'" + text + "' is no range of ids above 0, such as 1000-1999");
+                ExitCode.USAGE, "'" + text + "' is not a range of ids above 0, such as 1000-1999");
     }
 }

@@ -92,7 +92,7 @@ public final class PkiCommand {
             for (String host : hosts) {
                 if (!host.matches("[\\w.:*-]+")) {
                     throw new CliException(
-                            ExitCode.USAGE, "'" + host + "' is no name or address of a host");
+                            ExitCode.USAGE, "'" + host + "' is not a name or address of a host");
                 }
             }
             SecretFile.requirePrivate(directory.path().resolve("ca.key"));

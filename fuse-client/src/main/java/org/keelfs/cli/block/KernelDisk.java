@@ -53,7 +53,7 @@ final class KernelDisk {
         this.name = name;
         String encoded = URLEncoder.encode(name, StandardCharsets.UTF_8);
         if (encoded.matches("\\.{0,2}")) {
-            throw new CliException(ExitCode.USAGE, "'" + name + "' is no name of a device");
+            throw new CliException(ExitCode.USAGE, "'" + name + "' is not a name of a device");
         }
         this.directory = RUN.resolve(encoded);
         this.socket = directory.resolve("socket");

@@ -6,6 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.admin.HostRights;
@@ -17,6 +18,7 @@ import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.session.AdminConfig;
 import org.keelfs.cli.session.AdminConnection;
 import org.keelfs.cli.session.ClientSettings;
+import org.keelfs.cli.session.UnitOptions;
 import org.keelfs.cli.volume.VolumeCommand;
 import org.keelfs.client.mount.MountConfig;
 import org.keelfs.config.ConfigFile;
@@ -72,16 +74,21 @@ final class ClusterInvite implements Callable<Integer> {
     List<String> volumes = new ArrayList<>();
 
     @Option(
-            names = "--minutes",
-            paramLabel = "N",
-            defaultValue = "" + MINUTES,
-            description = "How long the token is good; default: ${DEFAULT-VALUE}.")
+            names = "--valid-for",
+            paramLabel = "TIME",
+            converter = UnitOptions.Minutes.class,
+            description = "How long the token is valid; default: " + MINUTES + "m.")
     int minutes = MINUTES;
+
+    /** The option of release 0.1.0. */
+    @Option(names = "--minutes", hidden = true)
+    @Nullable Integer oldMinutes;
 
     @Mixin HostRights rights = new HostRights();
 
     @Override
     public Integer call() throws Exception {
+        minutes = Objects.requireNonNullElse(oldMinutes, minutes);
         if (!client && !volumes.isEmpty()) {
             throw new CliException(ExitCode.USAGE, "--volume needs --client");
         }

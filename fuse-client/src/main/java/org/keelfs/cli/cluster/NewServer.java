@@ -127,7 +127,7 @@ final class NewServer {
     /**
      * Waits until the started server of this host is a member, and tells the user the outcome.
      *
-     * @return false: the server is no member yet, and keeps trying
+     * @return false: the server is not a member yet, and keeps trying
      */
     static boolean awaitMember(ConfigFiles files, Services services)
             throws IOException, InterruptedException {
@@ -154,7 +154,7 @@ final class NewServer {
             }
         }
         System.err.printf(
-                "%s is no member after %d s, and keeps trying; the other servers must reach %s. Its last message: %s%n",
+                "%s is not a member after %d s, and keeps trying; the other servers must reach %s. Its last message: %s%n",
                 name,
                 MEMBER_SECONDS,
                 Endpoints.of(

@@ -67,7 +67,7 @@ public final class ThisHost {
     public static String own(String given) {
         String host = given.replaceFirst("^\\[(.*)]$", "$1");
         if (!BootWaits.isOwnAddress(host)) {
-            throw new CliException(ExitCode.USAGE, host + " is no address of this host");
+            throw new CliException(ExitCode.USAGE, host + " is not an address of this host");
         }
         return host.endsWith("::") ? host + "0" : host; // YAML takes a last colon for a key.
     }

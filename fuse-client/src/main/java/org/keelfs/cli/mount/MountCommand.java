@@ -66,6 +66,13 @@ public final class MountCommand implements Callable<Integer> {
                             + " ./run/conf of a checkout.")
     @Nullable Path config;
 
+    @Option(
+            names = "--dir",
+            paramLabel = "CLUSTER_DIR",
+            description =
+                    "A directory that scripts/up or `keelfs cluster` made. Its client.yaml is the configuration.")
+    @Nullable Path dir;
+
     @Override
     public Integer call() throws IOException {
         Path named = withoutLinks(directory);
@@ -114,15 +121,15 @@ public final class MountCommand implements Callable<Integer> {
     }
 
     private ClientSettings settings(Path mountPoint) throws IOException {
-        InstallPaths paths = InstallPaths.of(null);
+        InstallPaths paths = InstallPaths.of(dir);
         LoginFiles login = LoginFiles.ofThisUser();
         // Several mounts share a login or client.yaml, and each needs an identity of its own.
         String name = URLEncoder.encode(mountPoint.toString(), StandardCharsets.UTF_8);
         ClientSettings settings;
-        if (config == null && login.isLoggedIn()) {
+        if (config == null && dir == null && login.isLoggedIn()) {
             settings = ClientSettings.of(login, volume);
             settings.set("state-dir", login.mounts().resolve(name).toString());
-        } else if (config == null && Files.exists(paths.client())) {
+        } else if (config == null && (dir != null || Files.exists(paths.client()))) {
             settings = new ClientSettings(paths.client());
             settings.set("state-dir", paths.data().resolve("mounts").resolve(name).toString());
         } else if (config == null

@@ -49,7 +49,7 @@ public final class NfsCommand {
         public Integer call() throws Exception {
             if (!isNetwork(network)) {
                 throw new CliException(
-                        ExitCode.USAGE, "'" + network + "' is no network such as 10.1.0.0/16");
+                        ExitCode.USAGE, "'" + network + "' is not a network such as 10.1.0.0/16");
             }
             Path mount = directory.toAbsolutePath().normalize();
             if (mount.toString().matches("(?s).*[\"\\\\\n].*")) {

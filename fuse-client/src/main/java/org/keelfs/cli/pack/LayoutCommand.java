@@ -124,7 +124,7 @@ public final class LayoutCommand implements Callable<Integer> {
         try (var session = options.open("(layout)", SETTINGS);
                 Packer packer = session.packer()) {
             Attributes file = session.files().attributes(path);
-            FsException.require(file.isRegular(), Errno.EINVAL, path + " is no regular file");
+            FsException.require(file.isRegular(), Errno.EINVAL, path + " is not a regular file");
             var indexes = new ArrayList<Long>();
             FileWalk.forEachChunk(session, packer, file, indexes::add);
             chunks =

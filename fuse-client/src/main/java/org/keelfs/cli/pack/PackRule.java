@@ -43,7 +43,7 @@ public record PackRule(
             return FileSystems.getDefault().getPathMatcher("glob:" + glob);
         } catch (PatternSyntaxException e) {
             throw new FsException(
-                    Errno.EINVAL, "'" + glob + "' is no pattern: " + e.getDescription(), e);
+                    Errno.EINVAL, "'" + glob + "' is not a pattern: " + e.getDescription(), e);
         }
     }
 

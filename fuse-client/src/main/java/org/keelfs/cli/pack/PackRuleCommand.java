@@ -52,7 +52,7 @@ final class PackRuleCommand implements Callable<Integer> {
             FsException.require(
                     session.files().attributes(rule.directory()).isDirectory(),
                     Errno.ENOTDIR,
-                    rule.directory() + " is no directory");
+                    rule.directory() + " is not a directory");
             try {
                 packer.requireNodes(rule.code());
             } catch (FsException e) {

@@ -25,7 +25,7 @@ abstract class PeopleChange implements Callable<Integer> {
         try {
             return Integer.parseUnsignedInt(text);
         } catch (NumberFormatException _) {
-            throw new CliException(ExitCode.USAGE, "'" + text + "' is no uid or gid");
+            throw new CliException(ExitCode.USAGE, "'" + text + "' is not a uid or gid");
         }
     }
 

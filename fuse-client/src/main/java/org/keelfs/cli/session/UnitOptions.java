@@ -51,6 +51,30 @@ public final class UnitOptions {
         }
     }
 
+    /** A size such as {@code 1G}, in whole MiB. */
+    public static final class Mebibytes implements ITypeConverter<Integer> {
+        @Override
+        public Integer convert(String text) {
+            return whole(parse(Quantity.SIZE, text, "1024T"), 1 << 20, text, "1M");
+        }
+    }
+
+    /** A time such as {@code 1h}, in whole minutes. */
+    public static final class Minutes implements ITypeConverter<Integer> {
+        @Override
+        public Integer convert(String text) {
+            return whole(parse(Quantity.TIME, text, "3650d"), 60_000, text, "1m");
+        }
+    }
+
+    private static int whole(long value, int unit, String text, String unitText) {
+        if (value % unit != 0) {
+            throw new TypeConversionException(
+                    "'%s' is not a multiple of %s".formatted(text, unitText));
+        }
+        return Math.toIntExact(value / unit);
+    }
+
     /** The bound keeps the server's sums and conversions to nanoseconds from overflowing. */
     private static long parse(Quantity quantity, String text, String max) {
         try {

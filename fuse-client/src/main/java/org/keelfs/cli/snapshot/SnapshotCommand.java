@@ -169,7 +169,8 @@ public final class SnapshotCommand {
     }
 
     @Command(
-            name = "delete",
+            name = "remove",
+            aliases = "delete",
             description =
                     "Deletes a snapshot, for ever. The server frees its space in steps afterwards.")
     static final class DeleteSnapshot implements Callable<Integer> {

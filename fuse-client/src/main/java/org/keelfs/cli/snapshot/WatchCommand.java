@@ -64,7 +64,7 @@ public final class WatchCommand implements Callable<Integer> {
         try (var session = options.of(top).open("(watch)", Map.of())) {
             Supplier<List<VolumeEvent>> events = session.snapshots().watch();
             Attributes found = session.files().attributes(VolumePath.text(top.names()));
-            FsException.require(found.isDirectory(), Errno.ENOTDIR, top + " is no directory");
+            FsException.require(found.isDirectory(), Errno.ENOTDIR, top + " is not a directory");
             FsException.require(!found.inode().isOld(), Errno.EINVAL, "a snapshot never changes");
             System.err.println("keelfs watch: watching " + Printable.of(top.toString()));
             while (!System.out.checkError()) {

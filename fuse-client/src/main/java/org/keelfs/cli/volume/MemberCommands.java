@@ -52,7 +52,7 @@ final class MemberCommands {
                     volume.awaitMounts();
                     throw new CliException(
                             ExitCode.NOT_FOUND,
-                            "%s is no member of '%s'; if she was one and you did not revoke her, run `keelfs volume rekey %2$s`"
+                            "%s is not a member of '%s'; if she was one and you did not revoke her, run `keelfs volume rekey %2$s`"
                                     .formatted(Printable.of(user), name));
                 }
                 volume.commit(change);

@@ -83,7 +83,8 @@ final class VolumeAccept implements Callable<Integer> {
         int colon = text.lastIndexOf(':');
         if (colon < 1) {
             throw new CliException(
-                    ExitCode.USAGE, "this is no complete token; `keelfs volume grant` prints one");
+                    ExitCode.USAGE,
+                    "this is not a complete token; `keelfs volume grant` prints one");
         }
         return WalletValue.Secret.newBuilder()
                 .setVolume(text.substring(0, colon))

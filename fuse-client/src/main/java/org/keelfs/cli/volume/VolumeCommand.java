@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
@@ -16,6 +17,7 @@ import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.session.AdminConnection;
 import org.keelfs.cli.session.AdminOptions;
 import org.keelfs.cli.session.ClientSettings;
+import org.keelfs.cli.session.UnitOptions;
 import org.keelfs.crypto.Keyring;
 import org.keelfs.crypto.MasterKey;
 import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
@@ -65,11 +67,15 @@ public final class VolumeCommand {
         int replicas;
 
         @Option(
-                names = "--chunk-mib",
-                paramLabel = "MIB",
-                defaultValue = "" + CHUNK_MIB,
-                description = "Size of a chunk, 1 to 64; default: ${DEFAULT-VALUE}.")
-        int chunkMib;
+                names = "--chunk-size",
+                paramLabel = "SIZE",
+                converter = UnitOptions.Mebibytes.class,
+                description = "Size of a chunk, 1M to 64M; default: 64M.")
+        int chunkMib = CHUNK_MIB;
+
+        /** The option of release 0.1.0. */
+        @Option(names = "--chunk-mib", hidden = true)
+        @Nullable Integer oldChunkMib;
 
         @Option(
                 names = "--owner",
@@ -93,6 +99,7 @@ public final class VolumeCommand {
 
         @Override
         public Integer call() throws Exception {
+            chunkMib = Objects.requireNonNullElse(oldChunkMib, chunkMib);
             if (replicas < 1 || replicas > 7 || chunkMib < 1 || chunkMib > 64) {
                 throw new CliException(
                         ExitCode.USAGE, "replicas are 1 to 7, and a chunk has 1 to 64 MiB");

@@ -137,7 +137,8 @@ public final class BlockDevices {
         }
         if (shared && device.size() % SectorRun.SECTOR_BYTES != 0) {
             throw new FsException(
-                    Errno.EINVAL, "the size of " + name + " is no multiple of 4K; resize it first");
+                    Errno.EINVAL,
+                    "the size of " + name + " is not a multiple of 4K; resize it first");
         }
         try (DeviceLock lock = alone(name, device)) {
             parts.checked().setShared(call, lock.inode(), shared);
@@ -249,7 +250,8 @@ public final class BlockDevices {
         Attributes directory = volume.findOrMakeDirectory(InodeId.ROOT, name, DIRECTORY_MODE);
         if (!directory.isDirectory()) {
             throw new FsException(
-                    Errno.ENOTDIR, "/" + DeviceNames.DIRECTORY + " of the volume is no directory");
+                    Errno.ENOTDIR,
+                    "/" + DeviceNames.DIRECTORY + " of the volume is not a directory");
         }
         return directory.inode();
     }

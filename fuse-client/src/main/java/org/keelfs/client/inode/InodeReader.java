@@ -238,7 +238,7 @@ public final class InodeReader {
             target = fetch(call, inode).symlinkTarget();
         }
         if (target == null) {
-            throw new FsException(Errno.EINVAL, inode + " is no symlink");
+            throw new FsException(Errno.EINVAL, inode + " is not a symlink");
         }
         return target;
     }

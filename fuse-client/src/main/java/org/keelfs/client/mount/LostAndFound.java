@@ -242,7 +242,7 @@ final class LostAndFound {
         try {
             Attributes found =
                     new Volume(files, call).findOrMakeDirectory(parent.inode, name, DIRECTORY_MODE);
-            FsException.require(found.isDirectory(), Errno.ENOTDIR, text + " is no directory");
+            FsException.require(found.isDirectory(), Errno.ENOTDIR, text + " is not a directory");
             return new Place(found.inode(), parent.path + "/" + text);
         } finally {
             tellKernel(parent.inode, name);

@@ -48,7 +48,7 @@ final class Mirror {
         this.report = report;
     }
 
-    /** Entries from elsewhere come, so the directory is no copy of a snapshot any more. */
+    /** Entries from elsewhere come, so the directory is not a copy of a snapshot any more. */
     void forget() {
         if (!state().isEmpty()) {
             report.warn(

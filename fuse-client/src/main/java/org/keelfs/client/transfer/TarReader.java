@@ -113,7 +113,7 @@ final class TarReader implements TreeSource {
         if (!hasChecksum(block)) {
             if (position == BLOCK) {
                 throw new IOException(
-                        "the input is no tar stream; decompress it first if it is compressed");
+                        "the input is not a tar stream; decompress it first if it is compressed");
             }
             throw new IllegalArgumentException("a bad header");
         }

@@ -132,7 +132,7 @@ public final class TreeRestore implements AutoCloseable {
             FsException.require(
                     found == null || found.isDirectory(),
                     Errno.ENOTDIR,
-                    step + " is no directory now; symbolic links are not followed");
+                    step + " is not a directory now; symbolic links are not followed");
             at =
                     found != null
                             ? found.inode()

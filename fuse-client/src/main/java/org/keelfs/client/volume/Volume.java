@@ -185,7 +185,7 @@ public record Volume(FileSystem files, Call call, InodeId top) {
             throw new FsException(Errno.ELOOP, "the path passes through the symbolic link " + path);
         }
         if (!found.isDirectory()) {
-            throw new FsException(Errno.ENOTDIR, path + " is no directory");
+            throw new FsException(Errno.ENOTDIR, path + " is not a directory");
         }
         return found.inode();
     }

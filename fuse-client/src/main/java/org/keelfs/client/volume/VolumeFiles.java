@@ -107,7 +107,7 @@ public final class VolumeFiles {
             throw new FsException(Errno.EISDIR, path + " is a directory");
         }
         if (!at.isRegular()) {
-            throw new FsException(Errno.EINVAL, path + " is no regular file");
+            throw new FsException(Errno.EINVAL, path + " is not a regular file");
         }
         Opened opened = files.open(call, at.inode(), O_RDONLY);
         try {
@@ -204,7 +204,7 @@ public final class VolumeFiles {
         for (Name name : components) {
             Attributes next = volume.findOrMakeDirectory(at, name, DIRECTORY_MODE);
             if (next.type() != FileType.DIRECTORY) {
-                throw new FsException(Errno.ENOTDIR, path + ": " + name + " is no directory");
+                throw new FsException(Errno.ENOTDIR, path + ": " + name + " is not a directory");
             }
             at = next.inode();
         }

@@ -150,7 +150,8 @@ public final class Chaos implements Callable<Integer> {
         @Override
         public Integer convert(String text) {
             if (!text.matches("[0-9]{1,5}")) {
-                throw new TypeConversionException("'" + text + "' is no number of up to 5 digits");
+                throw new TypeConversionException(
+                        "'" + text + "' is not a number of up to 5 digits");
             }
             return Integer.valueOf(text);
         }

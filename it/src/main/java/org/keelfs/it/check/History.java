@@ -112,7 +112,7 @@ public final class History {
         }
         for (Cut snapshot : snapshots) {
             if (!isOneCut(snapshot)) {
-                return snapshot + " is no cut of the history:\n" + picture();
+                return snapshot + " is not a cut of the history:\n" + picture();
             }
         }
         for (SnapshotReads snapshot : volumeSnapshots) {

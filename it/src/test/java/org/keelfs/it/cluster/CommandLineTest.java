@@ -523,7 +523,7 @@ final class CommandLineTest {
         String gets =
                 "mkfifo fifo; ln -s x sym; for n in fifo sym; do $K get $D $n $L/none 2>&1 || echo $?; done";
         assertEquals(
-                "keelfs get: fifo is no regular file\n2\nkeelfs get: sym is no regular file\n2\n",
+                "keelfs get: fifo is not a regular file\n2\nkeelfs get: sym is not a regular file\n2\n",
                 withKeelfs(gets));
     }
 

@@ -205,7 +205,7 @@ final class TransferTest {
                         "a: hard link to ../outside/secret: the path has '..'",
                         "b: hard link to /walls/outside/secret: the path is absolute",
                         "c: hard link to link/secret: the path passes through the symbolic link link",
-                        "file/below: file is no directory",
+                        "file/below: file is not a directory",
                         ".: the top of the tree must be a directory"),
                 target.messages);
         assertEquals(
@@ -375,7 +375,7 @@ final class TransferTest {
             assertTrue(toB.length <= 10_240, toB.length + " bytes");
             byte[] toC = small.export("c", "b");
 
-            assertRefused(toB, "is no copy of a snapshot");
+            assertRefused(toB, "is not a copy of a snapshot");
             target.importStream(whole, "copy");
             assertRefused(toC, "is a copy of snapshot 'a'");
             InodeId copy = target.find("copy").inode();
@@ -395,7 +395,7 @@ final class TransferTest {
 
             byte[] toD = small.export("d", "c");
             target.importStream(tar("0 foreign x"), "copy");
-            assertRefused(toD, "is no copy of a snapshot");
+            assertRefused(toD, "is not a copy of a snapshot");
             target.importer(target.files, TransferHost.ROOT, "copy")
                     .fromStream(new ByteArrayInputStream(toD), true);
             aHugeSparseFileStaysSmall(small);

@@ -39,7 +39,7 @@ public final class LeaderWatch {
     private List<Concern> concerns(FindLeaderReply view) {
         String leader = view.getLeader();
         boolean isLed = leader.equals(self) ? view.getIncarnation() != 0 : !leader.isEmpty();
-        // A server that is no member yet knows nothing about the group.
+        // A server that is not a member yet knows nothing about the group.
         if (isLed || view.getMembersCount() == 0) {
             return List.of();
         }
