@@ -6,8 +6,8 @@ public interface Clock {
     long nanoTime();
 
     /**
-     * Monotonic nanoseconds that also count while the state machine is suspended, unlike {@link
-     * #nanoTime}. Leases need this clock: the server does not wait for a suspended state machine.
+     * Monotonic nanoseconds that also count while the host is suspended, unlike {@link #nanoTime}.
+     * Leases need this clock: the server does not wait for a suspended host.
      */
     long sinceBootNs();
 

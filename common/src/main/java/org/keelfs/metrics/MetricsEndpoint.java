@@ -4,8 +4,8 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.concurrent.ExecutorService;
 import java.util.function.Supplier;
+import org.keelfs.port.HttpCall;
 import org.keelfs.port.OpenPort;
-import org.keelfs.port.WebCall;
 
 /**
  * Answers GET /metrics in the text format of Prometheus. It has no authentication: use it on
@@ -36,14 +36,14 @@ public final class MetricsEndpoint implements AutoCloseable {
                     new OpenPort(
                             address,
                             executor,
-                            visit -> answer(new WebCall(visit.socket()), scrape));
+                            visit -> answer(new HttpCall(visit.socket()), scrape));
         } catch (IOException e) {
             throw new IOException("cannot serve metrics on " + address + ": " + e.getMessage(), e);
         }
         this.executor = executor;
     }
 
-    private static void answer(WebCall call, Supplier<String> scrape) throws IOException {
+    private static void answer(HttpCall call, Supplier<String> scrape) throws IOException {
         if (!call.path().equals("/metrics")) {
             call.answer(404, "text/plain", "not found\n");
         } else if (!call.method().equals("GET")) {

@@ -54,7 +54,7 @@ public record InodeId(long value) implements Comparable<InodeId>, Leasable {
      * Whether this is an inode of a snapshot, or the directory of the snapshots. Both are
      * read-only.
      */
-    public boolean isOld() {
+    public boolean isInSnapshot() {
         return snapshot() != 0;
     }
 
@@ -65,7 +65,7 @@ public record InodeId(long value) implements Comparable<InodeId>, Leasable {
 
     /** The number that the inode has or had outside of snapshots. */
     public InodeId live() {
-        return isOld() ? new InodeId(value & LIVE_MAX) : this;
+        return isInSnapshot() ? new InodeId(value & LIVE_MAX) : this;
     }
 
     /**

@@ -140,7 +140,7 @@ public record CloneCommand(
 
     @Override
     public void forEachTouched(NamespaceTables tables, Consumer<InodeId> action) {
-        if (!source.isOld()) {
+        if (!source.isInSnapshot()) {
             action.accept(source);
         }
         action.accept(target);

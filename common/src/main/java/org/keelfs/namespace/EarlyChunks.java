@@ -81,7 +81,7 @@ public final class EarlyChunks {
      * @param wrappedKey names the chunk
      */
     public static void discard(Tables tables, SessionId session, InodeId inode, byte[] wrappedKey) {
-        ChunkId id = inode.isOld() ? null : tables.chunkAt(inode, 0);
+        ChunkId id = inode.isInSnapshot() ? null : tables.chunkAt(inode, 0);
         ChunkRow chunk = id == null ? null : tables.chunk(id);
         if (chunk == null
                 || chunk.lastWriter() != session.value()

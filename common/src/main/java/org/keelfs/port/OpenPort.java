@@ -12,15 +12,15 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
-import org.keelfs.base.Strangers;
 import org.keelfs.base.ThrottledLog;
+import org.keelfs.base.UnauthenticatedPeers;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * A port that anybody may call, with one thread for each connection. It limits the number of
- * connections and the time of each. Idle connections keep no caller out ({@link Strangers}).
- * Thread-safe.
+ * connections and the time of each. Idle connections keep no caller out ({@link
+ * UnauthenticatedPeers}). Thread-safe.
  */
 public final class OpenPort implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(OpenPort.class);
@@ -39,7 +39,7 @@ public final class OpenPort implements AutoCloseable {
 
     private final ThrottledLog limited = new ThrottledLog(LOG::warn);
     private final ServerSocket listening = new ServerSocket();
-    private final Strangers<Visit> strangers = new Strangers<>(STRANGERS_MAX);
+    private final UnauthenticatedPeers<Visit> strangers = new UnauthenticatedPeers<>(STRANGERS_MAX);
     private final Semaphore slots = new Semaphore(KEPT_MAX);
     private final Set<Visit> visits = ConcurrentHashMap.newKeySet();
     private final CompletableFuture<Void> ended = new CompletableFuture<>();

@@ -11,7 +11,7 @@ import java.util.concurrent.locks.LockSupport;
  * above the usual need, so garbage would take most of the resident memory (decision 0122).
  */
 public final class OldGeneration {
-    private static final long LOOK_NS = 1_000_000_000;
+    private static final long POLL_INTERVAL_NS = 1_000_000_000;
 
     private OldGeneration() {}
 
@@ -23,7 +23,7 @@ public final class OldGeneration {
     public static void watch(long growthMib) {
         long liveBytes = 0;
         while (true) {
-            LockSupport.parkNanos(LOOK_NS);
+            LockSupport.parkNanos(POLL_INTERVAL_NS);
             long usedBytes = usedBytes();
             if (usedBytes > liveBytes + Math.max(growthMib << 20, liveBytes / 4)) {
                 System.gc();

@@ -8,7 +8,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FairBudget;
-import org.keelfs.base.Strangers;
+import org.keelfs.base.UnauthenticatedPeers;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
 import org.slf4j.Logger;
@@ -22,14 +22,14 @@ final class Acceptor {
     private final RpcAuthority authority;
     private final RpcHandler handler;
     private final Set<Channel> connections = ConcurrentHashMap.newKeySet();
-    private final Strangers<Channel> strangers;
+    private final UnauthenticatedPeers<Channel> strangers;
     private volatile boolean closed;
 
     Acceptor(RpcTransport transport, RpcAuthority authority, RpcHandler handler) {
         this.transport = transport;
         this.authority = authority;
         this.handler = handler;
-        this.strangers = new Strangers<>(transport.budgets().strangersMax());
+        this.strangers = new UnauthenticatedPeers<>(transport.budgets().strangersMax());
     }
 
     /**

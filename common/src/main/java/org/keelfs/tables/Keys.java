@@ -7,25 +7,7 @@ import org.keelfs.base.Invariant;
 /**
  * Keys as bytes. Numbers are big endian: so the order of the bytes is the order of the tables.
  *
- * <pre>
- * INODE inode:8                 ENTRY directory:8 name      POSITION directory:8 position:8
- * XATTR inode:8 name            MAP inode:8 index:8         CHUNK, GARBAGE chunk:8
- * PIN 1 inode:8 session:8 and 2 session:8 inode:8           SESSION session:8
- * REPLY session:8 sequence:8    CLUSTER 1 volume:4, 2 node:4, 3 counter:1, 4 name
- * REMOVAL inode:8               CLUSTER 5 start:8, 6 chunk:8, 7
- *                               CLUSTER 8 name, 9 hash:32
- *                               CLUSTER 20, 21, 22 seconds:8
- *                               CLUSTER 75 volume:4, 76 name
- *                               CLUSTER 30 user, 31 user, 32 group, 33 id:4, 34 host
- *                               CLUSTER 35 name / volume, 36 user / volume, 37, 38
- *                               CLUSTER 60 volume in decimal / user
- *                               CLUSTER 65 to 67 volume:4 kind:1 id:8, 68 volume:4
- * LINK inode:8 and inode:8 directory:8 position:8
- * AUDIT 0 name, and 1 or 2 record:8
- * PACK 1 pack:8, 2 chunk:8, 3 fragment:8, 4 volume:4 fingerprint:32, 5
- * NODE_SET 1 k:1 n:1 node:4..., 2 k:1 n:1 node:4... since:8 id:8
- * CLUSTER 80 volume:4 number:4, 81 and 85 volume:4          PAST and LAYER: see PastRows
- * </pre>
+ * <p>DESIGN, "Metadata tables", has the key and the value of each table.
  */
 final class Keys {
     static final byte PIN_BY_INODE = 1;

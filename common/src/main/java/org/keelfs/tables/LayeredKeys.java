@@ -41,7 +41,7 @@ final class LayeredKeys implements KeySpace {
     private static boolean isOld(Family family, byte[] key) {
         return family.isSaved()
                 && key.length >= Long.BYTES
-                && new InodeId(Keys.longAt(key, 0)).isOld();
+                && new InodeId(Keys.longAt(key, 0)).isInSnapshot();
     }
 
     @Override

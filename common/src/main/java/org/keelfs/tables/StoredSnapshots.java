@@ -192,7 +192,7 @@ final class StoredSnapshots implements SnapshotTables {
 
     @Override
     public boolean shares(InodeId inode, long index) {
-        return inode.isOld()
+        return inode.isInSnapshot()
                 || layered.wouldSave(new RowKey(Family.MAP, Keys.ofChunkAt(inode.value(), index)));
     }
 

@@ -50,7 +50,7 @@ public final class CommandGate {
      * @return the errno, or null if the command may go on
      */
     public static @Nullable Errno refusal(
-            Tables tables, SessionRow session, Reach reach, IssuedCommand issued) {
+            Tables tables, SessionRow session, Reachability reach, IssuedCommand issued) {
         SessionRights rights = session.rights();
         NamespaceCommand<?> command = issued.command();
 
@@ -133,8 +133,8 @@ public final class CommandGate {
 
     private static boolean changesSnapshot(NamespaceCommand<?> command) {
         return command instanceof CloneCommand clone
-                ? clone.target().isOld()
-                : named(command).stream().anyMatch(InodeId::isOld);
+                ? clone.target().isInSnapshot()
+                : named(command).stream().anyMatch(InodeId::isInSnapshot);
     }
 
     /** Whether the command gives a root directory an entry {@code .snapshots}. */

@@ -38,7 +38,7 @@ public final class SessionPermissions {
 
     public static boolean allows(
             NamespaceTables tables, SessionRights rights, InodeRow row, Use use) {
-        if (use == Use.WRITE && row.id().isOld()) {
+        if (use == Use.WRITE && row.id().isInSnapshot()) {
             return false;
         }
         if (!rights.isLimited()) {

@@ -146,7 +146,9 @@ public class LayoutRules {
      * has read. The reader of a snapshot keeps its layout after the deletion of the snapshot.
      */
     protected boolean endsWrites(Ask ask, SessionRights rights) {
-        return rights.isLimited() || ask.want().use() == Use.FREEZE || ask.want().inode().isOld();
+        return rights.isLimited()
+                || ask.want().use() == Use.FREEZE
+                || ask.want().inode().isInSnapshot();
     }
 
     /** Decides for a packed chunk. It has no epochs, and is frozen for ever. */

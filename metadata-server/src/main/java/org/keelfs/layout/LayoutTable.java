@@ -10,7 +10,7 @@ import java.util.Set;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.access.QuotaBound;
-import org.keelfs.access.Reach;
+import org.keelfs.access.Reachability;
 import org.keelfs.access.SessionPermissions;
 import org.keelfs.base.BoundedMap;
 import org.keelfs.base.Errno;
@@ -286,7 +286,7 @@ public final class LayoutTable<R extends ChunkRequest> {
                     Errno.EEXIST,
                     "too late for a spare chunk");
         }
-        if (want.inode().isOld()) {
+        if (want.inode().isInSnapshot()) {
             FsException.require(
                     !want.write()
                             && want.use() != ChunkWant.Use.CHANGE
@@ -303,7 +303,7 @@ public final class LayoutTable<R extends ChunkRequest> {
             return want;
         }
         var reach =
-                new Reach(
+                new Reachability(
                         tables,
                         request.session,
                         rights,

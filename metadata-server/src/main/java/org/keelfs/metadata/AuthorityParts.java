@@ -14,7 +14,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.config.SecretFile;
-import org.keelfs.join.CertificateKeeper;
+import org.keelfs.join.CertificateRenewer;
 import org.keelfs.metadata.audit.AuditSink;
 import org.keelfs.metadata.join.AuthorityDirectory;
 import org.keelfs.metadata.join.IssuedCertificates;
@@ -44,11 +44,11 @@ final class AuthorityParts implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(AuthorityParts.class);
 
     /** Pause between two looks at the directory of the authority. */
-    private static final long LOOK_MS = 3_000;
+    private static final long POLL_INTERVAL_MS = 3_000;
 
     private static final long CALL_TIMEOUT_MS = 10_000;
 
-    private final OpenParts open = new OpenParts();
+    private final Closer open = new Closer();
     private final MetadataConfig config;
     private final RpcTransport transport;
     private final @Nullable CertificateAuthority authority;
@@ -85,7 +85,8 @@ final class AuthorityParts implements AutoCloseable {
      * @param identity reads the server's own certificate
      * @param reload shows a renewed certificate on all transports
      */
-    void start(MetadataGroup group, Supplier<TlsIdentity> identity, CertificateKeeper.Reload reload)
+    void start(
+            MetadataGroup group, Supplier<TlsIdentity> identity, CertificateRenewer.Reload reload)
             throws IOException {
         CertificateAuthority key = authority;
         if (key == null) {
@@ -96,12 +97,12 @@ final class AuthorityParts implements AutoCloseable {
             open.add(new JoinPort(address, group::view, this::joins, identity, this::execute));
         }
         // The server signs for itself, so it needs no leader.
-        CertificateKeeper.Issuer own =
+        CertificateRenewer.Issuer own =
                 _ ->
                         IssuedCertificates.encoded(key.renew(identity.get().certificate()))
                                 .toByteArray();
         open.add(
-                new CertificateKeeper(
+                new CertificateRenewer(
                         identity, config.cert(), own, transport, reload, this::execute));
         execute(() -> watch(new AuthorityDirectory(key), group));
     }
@@ -157,7 +158,7 @@ final class AuthorityParts implements AutoCloseable {
                 } catch (IOException | RuntimeException e) {
                     LOG.debug("New certificates are recorded later: {}", e.toString());
                 }
-            } while (!closed.await(LOOK_MS, TimeUnit.MILLISECONDS));
+            } while (!closed.await(POLL_INTERVAL_MS, TimeUnit.MILLISECONDS));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -19,7 +19,7 @@ final class CallGate implements RpcHandler {
     private static final Logger LOG = LoggerFactory.getLogger(CallGate.class);
 
     /** Pause between two looks at a waiting call. Calls wait only for commits of half a second. */
-    private static final long LOOK_MS = 10;
+    private static final long POLL_INTERVAL_MS = 10;
 
     @GuardedBy("this")
     private final CallQueue<RpcRequest> queue = new CallQueue<>();
@@ -61,7 +61,7 @@ final class CallGate implements RpcHandler {
 
     private void drainLater() {
         try {
-            var _ = thread.schedule(this::drain, LOOK_MS, TimeUnit.MILLISECONDS);
+            var _ = thread.schedule(this::drain, POLL_INTERVAL_MS, TimeUnit.MILLISECONDS);
         } catch (RejectedExecutionException _) {
             LOG.debug("Calls end with their connections: the server stops");
         }

@@ -2,8 +2,8 @@ package org.keelfs.metadata;
 
 import com.google.protobuf.ByteString;
 import java.security.SecureRandom;
-import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.Transaction;
 import org.keelfs.schema.Tables;
 import org.keelfs.security.capability.CapabilityKeys;
 
@@ -13,7 +13,7 @@ import org.keelfs.security.capability.CapabilityKeys;
  *
  * @param fresh the secret if there is none yet
  */
-record CapabilitySecret(ByteString fresh) implements MetadataCommand<byte[]> {
+record CapabilitySecret(ByteString fresh) implements Transaction<byte[]> {
     /** Reads the secret. A new one is durable before it is used. */
     static CapabilityKeys loadOrCreate(MetadataLog log) {
         byte[] fresh = new byte[CapabilityKeys.KEY_BYTES];

@@ -8,7 +8,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.backup.StoreRestorer;
 import org.keelfs.metadata.raft.RaftSalvage;
-import org.keelfs.metadata.restore.RestoreCommand;
+import org.keelfs.metadata.restore.RestoreTransaction;
 import org.keelfs.metadata.store.RocksStore;
 import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.schema.Tables;
@@ -34,7 +34,8 @@ public final class DatabaseRestorer implements StoreRestorer {
             var next = ByteString.copyFrom(CapabilityKeys.renewed(secret, new SecureRandom()));
             long untilMs =
                     store.change(
-                            new RestoreCommand(revoked, next, System.currentTimeMillis())::apply);
+                            new RestoreTransaction(revoked, next, System.currentTimeMillis())
+                                    ::apply);
             store.sync();
             return untilMs;
         }

@@ -54,7 +54,7 @@ final class GroupMembership implements AutoCloseable {
     /** The parts of a server whose Raft runs. */
     record Started(RaftMember raft, MemberChanges changes) {}
 
-    private final OpenParts open = new OpenParts();
+    private final Closer open = new Closer();
     private final ThrottledLog limited = new ThrottledLog(LOG::warn);
     private final ScheduledExecutorService thread;
     private final ServerParts parts;

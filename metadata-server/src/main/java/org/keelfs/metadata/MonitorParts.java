@@ -26,7 +26,7 @@ import org.keelfs.wire.proto.MetadataProto.DiagnoseRequest;
  * DASHBOARD, and passes the others on. Thread-safe.
  */
 final class MonitorParts implements RpcHandler, AutoCloseable {
-    private final OpenParts open = new OpenParts();
+    private final Closer open = new Closer();
     private final MetadataConfig config;
     private final ServerMonitoring process;
     private final RpcHandler service;

@@ -27,7 +27,7 @@ public final class RunningServer implements AutoCloseable {
     /** Far below the limit in the unit of systemd, 120 s. */
     private static final long WATCHDOG_MS = 10_000;
 
-    private final OpenParts open = new OpenParts();
+    private final Closer open = new Closer();
     private final MetadataConfig config;
     private final InetSocketAddress address;
     private final RpcTransport transport;

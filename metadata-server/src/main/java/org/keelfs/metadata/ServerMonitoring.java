@@ -29,11 +29,11 @@ import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
  * MonitorParts}. Thread-safe.
  */
 final class ServerMonitoring implements AutoCloseable {
-    private static final long LOOK_SECONDS = 2;
+    private static final long POLL_INTERVAL_SECONDS = 2;
 
     private record Term(Dashboard dashboard, Supplier<String> metrics) {}
 
-    private final OpenParts open = new OpenParts();
+    private final Closer open = new Closer();
     private final MetadataConfig config;
     private final Supplier<TlsIdentity> identity;
     private final Meters followerMeters = new Meters();
@@ -84,7 +84,7 @@ final class ServerMonitoring implements AutoCloseable {
     private void watch(CountDownLatch closed) {
         var watch = new LeaderWatch(config.name(), sender);
         try {
-            while (!closed.await(LOOK_SECONDS, TimeUnit.SECONDS)) {
+            while (!closed.await(POLL_INTERVAL_SECONDS, TimeUnit.SECONDS)) {
                 watch.onView(view.get(), System.currentTimeMillis());
             }
         } catch (InterruptedException _) {

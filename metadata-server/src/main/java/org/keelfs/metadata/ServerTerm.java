@@ -63,7 +63,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
     /** A check ends at its next step. It must not read a log that is being closed. */
     private static final long FSCK_END_SECONDS = 2;
 
-    private final OpenParts open = new OpenParts();
+    private final Closer open = new Closer();
     private final MetadataConfig config;
     private final Supplier<TlsIdentity> identity;
     private final RpcTransport transport;

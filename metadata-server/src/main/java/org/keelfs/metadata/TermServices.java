@@ -18,12 +18,9 @@ import org.keelfs.lock.LockTableConfig;
 import org.keelfs.metadata.admin.Blockers;
 import org.keelfs.metadata.admin.ClusterService;
 import org.keelfs.metadata.admin.ClusterStatus;
-import org.keelfs.metadata.admin.NodeOrders;
+import org.keelfs.metadata.admin.NodeAdminService;
 import org.keelfs.metadata.audit.AuditLog;
 import org.keelfs.metadata.audit.AuditService;
-import org.keelfs.metadata.command.PutNodeCommand;
-import org.keelfs.metadata.command.RaiseFormatCommand;
-import org.keelfs.metadata.command.ReserveEpochsCommand;
 import org.keelfs.metadata.fsck.Fsck;
 import org.keelfs.metadata.fsck.ReplicaQuery;
 import org.keelfs.metadata.fsck.RowRepairs;
@@ -69,6 +66,9 @@ import org.keelfs.metadata.snapshot.SnapshotDeletions;
 import org.keelfs.metadata.snapshot.SnapshotMaker;
 import org.keelfs.metadata.snapshot.SnapshotScheduler;
 import org.keelfs.metadata.snapshot.SnapshotService;
+import org.keelfs.metadata.transaction.PutNodeTransaction;
+import org.keelfs.metadata.transaction.RaiseFormatTransaction;
+import org.keelfs.metadata.transaction.ReserveEpochsTransaction;
 import org.keelfs.metadata.volume.VolumeService;
 import org.keelfs.metrics.Meters;
 import org.keelfs.metrics.Metric;
@@ -176,7 +176,7 @@ public final class TermServices {
         Clock clock = context.clock();
         Executor executor = context.executor();
         ServerDisk disk = around.disk();
-        epochs = ReserveEpochsCommand.epochsOf(log);
+        epochs = ReserveEpochsTransaction.epochsOf(log);
         incarnation = epochs.first();
         nodes = new NodeTable(log.read(Tables::nodes), settings.heartbeatNs(), clock.nanoTime());
         links = new NodeLinks(around.connect(), nodes, credentials.subject());
@@ -286,7 +286,7 @@ public final class TermServices {
                 new NodeService(context, nodes, garbage, epochs, issuer, healer, marks)::addTo,
                 missedWrites::record,
                 arrival::tick);
-        add(new NodeOrders(context, nodes, census, probes, healer)::addTo, probes::tick);
+        add(new NodeAdminService(context, nodes, census, probes, healer)::addTo, probes::tick);
         return arrival;
     }
 
@@ -307,7 +307,7 @@ public final class TermServices {
 
     /** Tries once before the first call, and again at each tick. */
     private void addFormatSwitch(MetadataGroup group) {
-        Runnable attempt = () -> RaiseFormatCommand.submitIfDue(log, group);
+        Runnable attempt = () -> RaiseFormatTransaction.submitIfDue(log, group);
         context.executor().execute(attempt);
         ticks.add(attempt);
     }
@@ -342,7 +342,7 @@ public final class TermServices {
     }
 
     private void store(NodeRow row) {
-        var _ = log.submit(new PutNodeCommand(row));
+        var _ = log.submit(new PutNodeTransaction(row));
     }
 
     private SessionService.Terms terms(Settings settings) {

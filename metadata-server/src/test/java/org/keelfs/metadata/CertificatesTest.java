@@ -30,7 +30,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.base.Errno;
-import org.keelfs.join.CertificateKeeper;
+import org.keelfs.join.CertificateRenewer;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcMethod;
@@ -121,7 +121,7 @@ final class CertificatesTest {
     void aThiefsRenewalLeavesTheCertificateOfTheRealHolder() throws Exception {
         Path pki = directory.resolve("pki");
         TlsIdentity stolen = server.authority().issue("c", Role.NODE, List.of());
-        var thief = CertificateKeeper.over(client(stolen));
+        var thief = CertificateRenewer.over(client(stolen));
         var _ = thief.renew(stolen.certificate().getEncoded());
         assertEquals(stolen.certificate().getPublicKey(), read(pki).certificate().getPublicKey());
 
@@ -201,10 +201,10 @@ final class CertificatesTest {
         try (var transport = new RpcTransport(old, RpcConfig.DEFAULT.withEventLoops(1));
                 var threads = Executors.newVirtualThreadPerTaskExecutor();
                 var _ =
-                        new CertificateKeeper(
+                        new CertificateRenewer(
                                 () -> read(pki),
                                 pki.resolve("c.crt"),
-                                CertificateKeeper.over(client(old)),
+                                CertificateRenewer.over(client(old)),
                                 transport,
                                 threads)) {
             Awaitility.await().until(() -> transport.certificateUntilMs() > end.toEpochMilli());
@@ -290,10 +290,10 @@ final class CertificatesTest {
         try (var transport = new RpcTransport(old, RpcConfig.DEFAULT.withEventLoops(1));
                 var threads = Executors.newVirtualThreadPerTaskExecutor();
                 var keeper =
-                        new CertificateKeeper(
+                        new CertificateRenewer(
                                 () -> read(pki),
                                 pki.resolve("c.crt"),
-                                CertificateKeeper.over(client(old)),
+                                CertificateRenewer.over(client(old)),
                                 transport,
                                 threads)) {
             Awaitility.await().until(() -> !read(pki).certificate().equals(old.certificate()));

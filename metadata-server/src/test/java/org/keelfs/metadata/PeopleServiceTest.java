@@ -22,10 +22,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.base.Errno;
 import org.keelfs.base.Futures;
 import org.keelfs.crypto.OneTimeSecret;
-import org.keelfs.join.CertificateKeeper;
+import org.keelfs.join.CertificateRenewer;
 import org.keelfs.join.JoinConnection;
 import org.keelfs.join.JoinToken;
-import org.keelfs.metadata.people.ChangePeopleCommand;
+import org.keelfs.metadata.people.ChangePeopleTransaction;
 import org.keelfs.metadata.store.RocksStore;
 import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.model.IdRanges;
@@ -353,7 +353,7 @@ final class PeopleServiceTest {
         try (var store = RocksStore.open(directory.resolve("data/store"), StoreBudget.SMALL)) {
             var lower =
                     TestPeople.hostSet("web", new SessionRights(VolumeRole.READER, IDS, IDS, null));
-            var _ = store.change(new ChangePeopleCommand(lower.build(), null, 0)::apply);
+            var _ = store.change(new ChangePeopleTransaction(lower.build(), null, 0)::apply);
             store.sync();
         }
         server.start();
@@ -461,7 +461,7 @@ final class PeopleServiceTest {
         User alice = add("alice");
         var _ = certified(login("alice", alice.password()));
         byte[] renewed =
-                CertificateKeeper.over(connect(alice.identity()))
+                CertificateRenewer.over(connect(alice.identity()))
                         .renew(alice.identity().certificate().getEncoded());
         assertEquals(
                 alice.identity().self().subject(),

@@ -17,8 +17,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.metadata.command.CreateVolumeCommand;
-import org.keelfs.metadata.quota.SetQuotaCommand;
+import org.keelfs.metadata.quota.SetQuotaTransaction;
+import org.keelfs.metadata.transaction.CreateVolumeTransaction;
 import org.keelfs.model.Caller;
 import org.keelfs.model.FileSize;
 import org.keelfs.namespace.QuotaSearch;
@@ -249,15 +249,15 @@ final class QuotaServiceTest {
     void aNewPrivateVolumeGetsTheDefaultQuota() {
         Tables tables = StoredTables.inMemory();
         var _ =
-                new SetQuotaCommand(SetQuotaRequest.newBuilder().setSize(1 << 20).build())
+                new SetQuotaTransaction(SetQuotaRequest.newBuilder().setSize(1 << 20).build())
                         .apply(tables);
         var owner = new VolumeOwner("alice", "account", "keys", 0, new byte[0]);
         int ordinary =
-                new CreateVolumeCommand("open", 1 << 20, 1, new byte[0], 0, 0, 1)
+                new CreateVolumeTransaction("open", 1 << 20, 1, new byte[0], 0, 0, 1)
                         .apply(tables)
                         .id();
         int hers =
-                new CreateVolumeCommand("hers", 1 << 20, 1, new byte[0], 0, 0, 1, owner)
+                new CreateVolumeTransaction("hers", 1 << 20, 1, new byte[0], 0, 0, 1, owner)
                         .apply(tables)
                         .id();
 
@@ -270,8 +270,9 @@ final class QuotaServiceTest {
                                 .toList());
         assertEquals(
                 hers,
-                new SetQuotaCommand(on("/").setVolume("hers").setFiles(9).build()).apply(tables));
-        var below = new SetQuotaCommand(on("/sub").setVolume("hers").setFiles(9).build());
+                new SetQuotaTransaction(on("/").setVolume("hers").setFiles(9).build())
+                        .apply(tables));
+        var below = new SetQuotaTransaction(on("/sub").setVolume("hers").setFiles(9).build());
         assertEquals(
                 Errno.EINVAL, assertThrows(FsException.class, () -> below.apply(tables)).errno());
     }

@@ -117,7 +117,7 @@ final class TestServer implements AutoCloseable {
     HeldLog restartWithHeldLog() throws IOException {
         stop();
         MetadataConfig config = config(server.address().getPort());
-        var parts = new OpenParts();
+        var parts = new Closer();
         opened.add(parts);
         var held =
                 new HeldLog(

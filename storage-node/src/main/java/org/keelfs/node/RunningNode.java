@@ -18,7 +18,7 @@ import org.keelfs.base.Clock;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.buffer.BufferPool;
 import org.keelfs.config.TlsFiles;
-import org.keelfs.join.CertificateKeeper;
+import org.keelfs.join.CertificateRenewer;
 import org.keelfs.metrics.Latencies;
 import org.keelfs.metrics.Meters;
 import org.keelfs.metrics.Metric;
@@ -207,10 +207,10 @@ public final class RunningNode implements AutoCloseable {
                         config.cert(),
                         task -> startThread("member-list", task));
         open.push(
-                new CertificateKeeper(
+                new CertificateRenewer(
                         () -> identity(config),
                         config.cert(),
-                        CertificateKeeper.over(server),
+                        CertificateRenewer.over(server),
                         transport,
                         task -> startThread("certificate-keeper", task)));
         return server;

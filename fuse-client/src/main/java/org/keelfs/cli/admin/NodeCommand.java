@@ -114,7 +114,7 @@ public class NodeCommand {
                     shown = text;
                 }
             }
-            Poll.pause(Duration.ofMillis(LOOK_MS));
+            Poll.pause(Duration.ofMillis(POLL_INTERVAL_MS));
         }
     }
 
@@ -194,7 +194,7 @@ public class NodeCommand {
     }
 
     /** Pause between two looks, and at least this long between two lines. */
-    private static final long LOOK_MS = 1_000;
+    private static final long POLL_INTERVAL_MS = 1_000;
 
     /** Waits until a node that is drained has no chunk left, and shows the progress. */
     private static NodeReply empty(Target target, ChangeNodeRequest.Builder request)
@@ -221,7 +221,7 @@ public class NodeCommand {
                     System.err.println(text);
                     shown = text;
                 }
-                Poll.pause(Duration.ofMillis(LOOK_MS));
+                Poll.pause(Duration.ofMillis(POLL_INTERVAL_MS));
                 // Only ask for progress. To repeat the order would undo a `drain --stop` of another
                 // administrator.
                 reply = server.changeNode(request.setId(reply.getNode()).setWaits(true).build());

@@ -98,7 +98,7 @@ public final class DuCommand implements Callable<Integer> {
     }
 
     private static void requireLive(InodeId inode) {
-        if (inode.isOld()) {
+        if (inode.isInSnapshot()) {
             throw new CliException(
                     ExitCode.FAILURE,
                     "snapshots keep no sums: use du(1), or `keelfs snapshot list`");

@@ -21,7 +21,7 @@ public final class ChildProcesses implements Services {
     private static final Set<Integer> FINAL_CODES =
             Set.of(ExitCode.USAGE, ExitCode.REFUSED, ExitCode.IN_USE);
 
-    private static final long LOOK_MS = 500;
+    private static final long POLL_INTERVAL_MS = 500;
 
     /** Pause before a server starts again. */
     private static final long RESTART_MS = 2_000;
@@ -100,7 +100,7 @@ public final class ChildProcesses implements Services {
     public void run() throws IOException, InterruptedException {
         System.err.println("running; Ctrl-C stops all servers of this host");
         while (true) {
-            Poll.pause(Duration.ofMillis(LOOK_MS));
+            Poll.pause(Duration.ofMillis(POLL_INTERVAL_MS));
             for (Child dead : removeDead()) {
                 System.err.println(end(dead));
                 if (!FINAL_CODES.contains(dead.process.exitValue())) {

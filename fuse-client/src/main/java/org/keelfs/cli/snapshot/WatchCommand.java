@@ -65,7 +65,8 @@ public final class WatchCommand implements Callable<Integer> {
             Supplier<List<VolumeEvent>> events = session.snapshots().watch();
             Attributes found = session.files().attributes(VolumePath.text(top.names()));
             FsException.require(found.isDirectory(), Errno.ENOTDIR, top + " is not a directory");
-            FsException.require(!found.inode().isOld(), Errno.EINVAL, "a snapshot never changes");
+            FsException.require(
+                    !found.inode().isInSnapshot(), Errno.EINVAL, "a snapshot never changes");
             System.err.println("keelfs watch: watching " + Printable.of(top.toString()));
             while (!System.out.checkError()) {
                 for (VolumeEvent event : await(events)) {

@@ -26,7 +26,7 @@ import org.keelfs.cli.output.TerminalLine;
 import org.keelfs.cli.session.VolumePath;
 import org.keelfs.cli.session.VolumeSession;
 import org.keelfs.client.mount.VolumeSnapshots;
-import org.keelfs.client.transfer.RestoreOrder;
+import org.keelfs.client.transfer.RestoreOptions;
 import org.keelfs.client.transfer.TransferReport;
 import org.keelfs.client.transfer.TreeRestore;
 import org.keelfs.client.volume.EntryPath;
@@ -109,7 +109,7 @@ public final class RestorePathCommand implements Callable<Integer> {
                     new TreeRestore(
                             session.stack(),
                             old,
-                            new RestoreOrder(
+                            new RestoreOptions(
                                     snapshot,
                                     EntryPath.of(source.names()),
                                     EntryPath.of(target.names()),

@@ -92,7 +92,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
             ScheduledExecutorService timer) {
         this.config = config;
         this.io = io;
-        var pool = new FramePool(config.framesMax());
+        var pool = new PagePool(config.framesMax());
         this.room = new Semaphore(config.dirtyFramesMax(), true);
         this.statistics = new DataStatistics(pool, room, config.dirtyFramesMax());
         this.parts =
@@ -216,10 +216,10 @@ public final class BufferedFileData implements FileData, AutoCloseable {
     public CompletableFuture<?> fetchAhead(Map<InodeId, Long> all) {
         var sizes = new LinkedHashMap<>(all);
         sizes.entrySet().removeIf(file -> isInMemory(file.getKey(), file.getValue()));
-        List<ChunkIo.Want> wants =
+        List<ChunkIo.ChunkLookup> wants =
                 sizes.keySet().stream()
                         .filter(inode -> io.known(inode, 0, ChunkIo.Use.READ) == null)
-                        .map(inode -> ChunkIo.Want.of(inode, 0, ChunkIo.Use.READ))
+                        .map(inode -> ChunkIo.ChunkLookup.of(inode, 0, ChunkIo.Use.READ))
                         .toList();
         CompletableFuture<?> opened =
                 wants.isEmpty() ? CompletableFuture.completedFuture(null) : io.open(wants);
@@ -423,7 +423,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
         for (long index = offset / config.chunkBytes();
                 index <= (offset + length - 1) / config.chunkBytes();
                 index++) {
-            ChunkIo.WantAnswer known = io.known(inode, index, ChunkIo.Use.CHANGE);
+            ChunkIo.LookupResult known = io.known(inode, index, ChunkIo.Use.CHANGE);
             if (known == null || known.chunk() == null) {
                 return false;
             }
@@ -439,7 +439,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
                                 (offset + length - 1) / config.chunkBytes())
                         .mapToObj(
                                 index ->
-                                        ChunkIo.Want.create(
+                                        ChunkIo.ChunkLookup.create(
                                                 inode, index, parts.keys().newWrapped()))
                         .toList();
         var _ = parts.waits().await(io.open(wants), parts.deadlines().next(), "layout");
@@ -509,7 +509,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
         FilePages file = files.get(inode);
         boolean dirty = false;
         if (file != null) {
-            var freed = new FrameList(0);
+            var freed = new PageList(0);
             int cleaned;
             try (var _ = file.lock.hold()) {
                 dirty = file.isDirty();
@@ -561,7 +561,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
             return;
         }
         int left = surplus + FILES_MAX / 8;
-        var freed = new FrameList(left);
+        var freed = new PageList(left);
         for (FilePages file : files.values()) {
             if (left == 0) {
                 break;

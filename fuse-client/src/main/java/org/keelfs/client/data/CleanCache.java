@@ -27,12 +27,12 @@ final class CleanCache {
     /** 16 MiB. */
     private static final int SHRINK_FRAMES_MAX = 4_096;
 
-    private final FramePool pool;
+    private final PagePool pool;
 
     @GuardedBy("this")
     private final ArrayDeque<PageBlock> clock = new ArrayDeque<>();
 
-    CleanCache(FramePool pool) {
+    CleanCache(PagePool pool) {
         this.pool = pool;
     }
 
@@ -46,8 +46,8 @@ final class CleanCache {
     }
 
     /** Returns null when this many frames are not available now. */
-    @Nullable FrameList tryTake(int count) {
-        var list = new FrameList(count);
+    @Nullable PageList tryTake(int count) {
+        var list = new PageList(count);
         for (int attempt = 0; attempt < 3; attempt++) {
             if (pool.take(list.frames, count)) {
                 list.count = count;
@@ -59,9 +59,9 @@ final class CleanCache {
     }
 
     /** Waits for this many frames. EIO at the deadline. */
-    FrameList take(int count, long deadlineNs) {
+    PageList take(int count, long deadlineNs) {
         for (; ; ) {
-            FrameList list = tryTake(count);
+            PageList list = tryTake(count);
             if (list != null) {
                 return list;
             }
@@ -75,7 +75,7 @@ final class CleanCache {
         }
     }
 
-    void give(FrameList list) {
+    void give(PageList list) {
         pool.give(list.frames, 0, list.count);
         list.count = 0;
     }
@@ -87,7 +87,7 @@ final class CleanCache {
     void bound() {
         int surplus = forgetDropped() - pool.framesMax();
         if (surplus > 0) {
-            var freed = new FrameList(PageBlock.SECTORS);
+            var freed = new PageList(PageBlock.SECTORS);
             for (int left = 2 * surplus; left > 0; left--) {
                 sweep(freed);
             }
@@ -119,7 +119,7 @@ final class CleanCache {
     }
 
     private void evict(int count) {
-        var freed = new FrameList(count + PageBlock.SECTORS);
+        var freed = new PageList(count + PageBlock.SECTORS);
         // Two rounds: the first clears the marks of use, the second takes frames.
         for (int left = 2 * size(); left > 0 && freed.count < count; left--) {
             sweep(freed);
@@ -128,7 +128,7 @@ final class CleanCache {
     }
 
     /** Moves the hand by one block. */
-    private void sweep(FrameList freed) {
+    private void sweep(PageList freed) {
         PageBlock block = poll();
         if (block == null) {
             return;

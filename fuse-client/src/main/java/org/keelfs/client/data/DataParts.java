@@ -22,7 +22,7 @@ record DataParts(
         ChunkKeys keys,
         SectorCipher cipher,
         CleanCache cache,
-        FramePool pool,
+        PagePool pool,
         RunSplitter splitter,
         Executor workers,
         BufferPool ciphertexts,
@@ -34,12 +34,12 @@ record DataParts(
     }
 
     /** {@link ChunkIo#openEach} for writers. */
-    List<CompletableFuture<ChunkIo.WantAnswer>> openForWrites(List<ChunkIo.Want> wants) {
+    List<CompletableFuture<ChunkIo.LookupResult>> openForWrites(List<ChunkIo.ChunkLookup> wants) {
         var opened =
                 io.openEach(wants).stream()
                         .map(each -> each.thenCompose(packs::beforeWrites))
                         .toList();
-        ChunkIo.Want only = wants.size() == 1 ? wants.getFirst() : null;
+        ChunkIo.ChunkLookup only = wants.size() == 1 ? wants.getFirst() : null;
         if (only != null && only.chunkIndex() == 0 && only.wrappedKey() != null) {
             io.spares().onFirstChunk(only.inode(), keys::newWrapped, System.nanoTime());
         }

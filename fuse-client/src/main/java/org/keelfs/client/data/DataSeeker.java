@@ -9,8 +9,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import org.keelfs.client.pack.PackReader;
 import org.keelfs.client.quorum.ChunkIo;
-import org.keelfs.client.quorum.ChunkIo.Want;
-import org.keelfs.client.quorum.ChunkIo.WantAnswer;
+import org.keelfs.client.quorum.ChunkIo.ChunkLookup;
+import org.keelfs.client.quorum.ChunkIo.LookupResult;
 import org.keelfs.client.quorum.OpenChunk;
 import org.keelfs.client.quorum.RepackedException;
 import org.keelfs.model.ChunkPosition;
@@ -100,7 +100,8 @@ final class DataSeeker {
 
         /** The first sector index with data, or without, in a chunk, or -1. */
         private long sectorIn(long index, boolean data) {
-            WantAnswer opened = open(file, List.of(index), ChunkIo.Use.READ, deadlineNs).getFirst();
+            LookupResult opened =
+                    open(file, List.of(index), ChunkIo.Use.READ, deadlineNs).getFirst();
             BitSet map = map(new ChunkPosition(file.inode, index), opened, dirty, deadlineNs);
             long base = splitter.sectorIn(index, 0);
             int from = (int) Math.max(0, firstSector - base);
@@ -123,8 +124,8 @@ final class DataSeeker {
         }
 
         private boolean isKnown(long index) {
-            WantAnswer known = io.known(file.inode, index, ChunkIo.Use.READ);
-            return known != null && !known.equals(WantAnswer.ABSENT);
+            LookupResult known = io.known(file.inode, index, ChunkIo.Use.READ);
+            return known != null && !known.equals(LookupResult.ABSENT);
         }
 
         private long nextStored(long index) {
@@ -139,9 +140,10 @@ final class DataSeeker {
         }
     }
 
-    private List<WantAnswer> open(
+    private List<LookupResult> open(
             FilePages file, List<Long> indexes, ChunkIo.Use use, long deadlineNs) {
-        List<Want> wants = indexes.stream().map(i -> Want.of(file.inode, i, use)).toList();
+        List<ChunkLookup> wants =
+                indexes.stream().map(i -> ChunkLookup.of(file.inode, i, use)).toList();
         return waits.await(io.open(wants), deadlineNs, "layouts");
     }
 
@@ -158,7 +160,7 @@ final class DataSeeker {
             for (long i = from; i < Math.min(end, from + ChunkMap.CHUNKS_MAX); i++) {
                 indexes.add(i);
             }
-            List<WantAnswer> opened = open(file, indexes, use, deadlineNs);
+            List<LookupResult> opened = open(file, indexes, use, deadlineNs);
             for (int i = 0; i < opened.size(); i++) {
                 count +=
                         map(
@@ -174,7 +176,10 @@ final class DataSeeker {
 
     /** One bit for each sector of the chunk, set when the sector has data. */
     private BitSet map(
-            ChunkPosition at, WantAnswer opened, NavigableMap<Long, Long> dirty, long deadlineNs) {
+            ChunkPosition at,
+            LookupResult opened,
+            NavigableMap<Long, Long> dirty,
+            long deadlineNs) {
         BitSet map =
                 opened.pack() == 0
                         ? new BitSet(splitter.chunkSectors())

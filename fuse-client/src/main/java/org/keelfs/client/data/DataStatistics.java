@@ -8,7 +8,7 @@ public final class DataStatistics {
     /** Longer than the pause between two attempts of write-back. */
     private static final long REFUSED_NS = 5_000_000_000L;
 
-    private final FramePool pool;
+    private final PagePool pool;
     private final Semaphore room;
     private final int roomMax;
     private final LongAdder hits = new LongAdder();
@@ -18,7 +18,7 @@ public final class DataStatistics {
     private final LongAdder refusedRuns = new LongAdder();
     private volatile long refusedNs = System.nanoTime() - REFUSED_NS;
 
-    DataStatistics(FramePool pool, Semaphore room, int roomMax) {
+    DataStatistics(PagePool pool, Semaphore room, int roomMax) {
         this.pool = pool;
         this.room = room;
         this.roomMax = roomMax;

@@ -23,7 +23,7 @@ final class DirtyLimit {
     private static final long NARROW_NS = 10_000_000_000L;
 
     /** Dirty bytes also go by truncation and deletion, which wake no writer. */
-    private static final long LOOK_AGAIN_MS = 50;
+    private static final long POLL_INTERVAL_MS = 50;
 
     private final long bytesMax;
     private final LongSupplier dirtyBytes;
@@ -101,7 +101,7 @@ final class DirtyLimit {
         if (idleNs >= TransferProgress.PAUSE_MAX_NS && progress.idleNs() >= NARROW_NS) {
             bytes = bytesMax;
         } else if (isReached()) {
-            wait(LOOK_AGAIN_MS);
+            wait(POLL_INTERVAL_MS);
         }
     }
 }

@@ -14,7 +14,7 @@ import org.keelfs.client.data.FetchOp.Arrived;
 import org.keelfs.client.data.RunSplitter.ChunkRun;
 import org.keelfs.client.pack.PackReader;
 import org.keelfs.client.quorum.ChunkIo;
-import org.keelfs.client.quorum.ChunkIo.Want;
+import org.keelfs.client.quorum.ChunkIo.ChunkLookup;
 import org.keelfs.client.quorum.OpenChunk;
 import org.keelfs.client.quorum.ReadValues;
 import org.keelfs.client.quorum.RepackedException;
@@ -45,7 +45,7 @@ final class Fetcher {
     private final ChunkKeys keys;
     private final SectorCipher cipher;
     private final CleanCache cache;
-    private final FramePool pool;
+    private final PagePool pool;
     private final RunSplitter splitter;
     private final Executor workers;
     private final long timeoutNs;
@@ -200,16 +200,16 @@ final class Fetcher {
 
     private CompletableFuture<Arrived> ask(FetchOp op) {
         long index = op.where.chunkIndex();
-        ChunkIo.WantAnswer known = io.known(op.file.inode, index, ChunkIo.Use.READ);
+        ChunkIo.LookupResult known = io.known(op.file.inode, index, ChunkIo.Use.READ);
         if (known != null) {
             return read(op, known);
         }
-        return io.openEach(List.of(Want.of(op.file.inode, index, ChunkIo.Use.READ)))
+        return io.openEach(List.of(ChunkLookup.of(op.file.inode, index, ChunkIo.Use.READ)))
                 .getFirst()
                 .thenCompose(opened -> read(op, opened));
     }
 
-    private CompletableFuture<Arrived> read(FetchOp op, ChunkIo.WantAnswer opened) {
+    private CompletableFuture<Arrived> read(FetchOp op, ChunkIo.LookupResult opened) {
         OpenChunk chunk = opened.chunk();
         if (chunk == null) {
             return CompletableFuture.completedFuture(new Arrived(null, null, opened.pack()));
@@ -270,7 +270,7 @@ final class Fetcher {
         SectorRun run = op.where.run();
         int[] frames = new int[run.count()];
         java.util.Arrays.fill(frames, PageBlock.HOLE);
-        FrameList spare = new FrameList(0);
+        PageList spare = new PageList(0);
         OpenChunk chunk = arrived.chunk();
         var unnamed = new BitSet(0);
         if (chunk != null && arrived.values() != null) {
@@ -281,7 +281,7 @@ final class Fetcher {
         if (!unnamed.isEmpty()) {
             readPack(op, arrived.pack(), unnamed, frames, spare);
         }
-        var unused = new FrameList(0);
+        var unused = new PageList(0);
         try (var _ = op.file.lock.hold()) {
             op.file.fetches.remove(op);
             enter(op, frames, unused);
@@ -294,7 +294,7 @@ final class Fetcher {
     }
 
     /** Fills the frames of these sectors from the pack. Gives all frames back if that fails. */
-    private void readPack(FetchOp op, long pack, BitSet sectors, int[] frames, FrameList spare) {
+    private void readPack(FetchOp op, long pack, BitSet sectors, int[] frames, PageList spare) {
         var at = new ChunkPosition(op.file.inode, op.where.chunkIndex());
         try {
             sectors.and(packs.data(at, pack));
@@ -313,7 +313,7 @@ final class Fetcher {
                         }
                         int frame = spare.remove();
                         frames[sector - op.where.run().first()] = frame;
-                        pool.slab(frame).put(FramePool.at(frame), plain, from, RunSplitter.SECTOR);
+                        pool.slab(frame).put(PagePool.at(frame), plain, from, RunSplitter.SECTOR);
                     });
         } catch (RuntimeException e) {
             giveBack(frames, spare);
@@ -330,7 +330,7 @@ final class Fetcher {
         return true;
     }
 
-    private void enter(FetchOp op, int[] frames, FrameList unused) {
+    private void enter(FetchOp op, int[] frames, PageList unused) {
         FilePages file = op.file;
         for (int i = 0; i < frames.length; i++) {
             long sectorIndex = op.from + i;
@@ -350,13 +350,13 @@ final class Fetcher {
      *
      * @param unnamed gets the sectors that are to come from the pack below the chunk
      */
-    private FrameList decrypt(
+    private PageList decrypt(
             FetchOp op, OpenChunk chunk, ReadValues first, int[] frames, BitSet unnamed) {
         ReadValues values = first;
         long deadlineNs = System.nanoTime() + timeoutNs;
         var bad = new ArrayList<NodeId>();
         for (int attempt = 0; ; attempt++) {
-            var spare = new FrameList(0);
+            var spare = new PageList(0);
             NodeId source = values.source();
             int generation = keys.volume().generation();
             try {
@@ -405,7 +405,7 @@ final class Fetcher {
         }
     }
 
-    private void giveBack(int[] frames, FrameList spare) {
+    private void giveBack(int[] frames, PageList spare) {
         for (int i = 0; i < frames.length; i++) {
             if (frames[i] != PageBlock.HOLE) {
                 spare.add(frames[i]);
@@ -424,7 +424,7 @@ final class Fetcher {
     }
 
     private void decryptInto(
-            FetchOp op, OpenChunk chunk, ReadValues values, int[] frames, FrameList spare)
+            FetchOp op, OpenChunk chunk, ReadValues values, int[] frames, PageList spare)
             throws DamagedSectorException {
         var key = keys.forReads(chunk);
         try (SectorCipher.Pass pass = cipher.begin()) {
@@ -443,7 +443,7 @@ final class Fetcher {
                             stored,
                             stored.position() + i * Payload.STORED_SECTOR_BYTES,
                             pool.slab(frame),
-                            FramePool.at(frame));
+                            PagePool.at(frame));
                 }
             }
         }

@@ -70,7 +70,7 @@ final class FilePages {
     /** Change in allocated sectors that was not passed on yet. */
     long allocatedDelta;
 
-    private final FramePool pool;
+    private final PagePool pool;
 
     /** The files of the mount that have {@link #dirtyBlocks}. */
     private final Set<FilePages> dirtyFiles;
@@ -81,7 +81,7 @@ final class FilePages {
      */
     private @Nullable PageBlock lastBlock;
 
-    FilePages(InodeId inode, FramePool pool, Set<FilePages> dirtyFiles) {
+    FilePages(InodeId inode, PagePool pool, Set<FilePages> dirtyFiles) {
         this.dirtyFiles = dirtyFiles;
         this.inode = inode;
         this.pool = pool;
@@ -195,7 +195,7 @@ final class FilePages {
             if (frame == PageBlock.HOLE) {
                 target.put(at, ZEROS, 0, length);
             } else {
-                target.put(at, pool.slab(frame), FramePool.at(frame) + within, length);
+                target.put(at, pool.slab(frame), PagePool.at(frame) + within, length);
             }
             target.position(at + length);
             offset += length;
@@ -209,7 +209,7 @@ final class FilePages {
      * @param spare provides a frame if one is needed
      * @return number of new dirty frames: 0 or 1
      */
-    int write(long sectorIndex, int within, ByteBuffer source, int length, FrameList spare) {
+    int write(long sectorIndex, int within, ByteBuffer source, int length, PageList spare) {
         PageBlock block = block(sectorIndex);
         int index = (int) (sectorIndex & 63);
         long bit = 1L << index;
@@ -224,7 +224,7 @@ final class FilePages {
             }
             block.put(index, frame);
         }
-        pool.slab(frame).put(FramePool.at(frame) + within, source, source.position(), length);
+        pool.slab(frame).put(PagePool.at(frame) + within, source, source.position(), length);
         source.position(source.position() + length);
         boolean wasDirty = (block.dirty & bit) != 0;
         block.shared &= ~bit;
@@ -240,8 +240,8 @@ final class FilePages {
 
     private void fill(int frame, int from) {
         ByteBuffer source = from == PageBlock.HOLE ? ZEROS : pool.slab(from);
-        int at = from == PageBlock.HOLE ? 0 : FramePool.at(from);
-        pool.slab(frame).put(FramePool.at(frame), source, at, SECTOR);
+        int at = from == PageBlock.HOLE ? 0 : PagePool.at(from);
+        pool.slab(frame).put(PagePool.at(frame), source, at, SECTOR);
     }
 
     /**
@@ -278,7 +278,7 @@ final class FilePages {
     }
 
     /** Drops clean sectors. Returns whether the pages are empty now and can be dropped. */
-    boolean dropIfIdle(FrameList freed) {
+    boolean dropIfIdle(PageList freed) {
         boolean idle =
                 pins == 0
                         && !isDirty()
@@ -404,7 +404,7 @@ final class FilePages {
      * @param freed gets the frames that are free now
      * @return number of dirty frames that are clean or free now
      */
-    int finish(FlushOp op, boolean stored, FrameList freed) {
+    int finish(FlushOp op, boolean stored, PageList freed) {
         int cleaned = 0;
         for (int i = 0; i < op.count(); i++) {
             PageBlock block = block(op.from + i);
@@ -435,7 +435,7 @@ final class FilePages {
      *
      * @return number of dropped dirty frames
      */
-    int drop(long from, long end, FrameList freed) {
+    int drop(long from, long end, PageList freed) {
         outdateFetches(from, end);
         int cleaned = 0;
         for (PageBlock block : List.copyOf(blocks.values())) {
@@ -450,7 +450,7 @@ final class FilePages {
     }
 
     /** Drops sectors in one block. */
-    int dropIn(PageBlock block, long mask, FrameList freed) {
+    int dropIn(PageBlock block, long mask, PageList freed) {
         int cleaned = Long.bitCount(block.dirty & ~block.shared & mask);
         for (long left = block.present & ~block.shared & mask; left != 0; left &= left - 1) {
             int frame = block.frame(Long.numberOfTrailingZeros(left));
@@ -477,8 +477,8 @@ final class FilePages {
     }
 
     /** Drops the clean sectors, and returns their frames. Takes the lock. */
-    FrameList dropClean() {
-        var freed = new FrameList(0);
+    PageList dropClean() {
+        var freed = new PageList(0);
         try (var _ = lock.hold()) {
             for (PageBlock block : List.copyOf(blocks.values())) {
                 var _ = dropIn(block, block.present & ~block.dirty, freed);

@@ -18,7 +18,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
 import org.keelfs.client.data.RunSender.ChunkOf;
-import org.keelfs.client.quorum.ChunkIo.WantAnswer;
+import org.keelfs.client.quorum.ChunkIo.LookupResult;
 import org.keelfs.model.InodeId;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -260,7 +260,7 @@ final class Flusher {
         return CompletableFuture.allOf(flushes.toArray(CompletableFuture[]::new));
     }
 
-    private void flush(FileFlush part, Map<ChunkOf, CompletableFuture<WantAnswer>> chunks) {
+    private void flush(FileFlush part, Map<ChunkOf, CompletableFuture<LookupResult>> chunks) {
         sender.send(part.ops, chunks, deadline());
         FsException failure = sender.await(part.waits, deadline());
         settled(part.file, part.mark, part.again ? flushAll(part.file, deadline()) : failure);

@@ -9,8 +9,8 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.data.RunSplitter.ChunkRun;
 import org.keelfs.client.quorum.ChunkIo;
-import org.keelfs.client.quorum.ChunkIo.Want;
-import org.keelfs.client.quorum.ChunkIo.WantAnswer;
+import org.keelfs.client.quorum.ChunkIo.ChunkLookup;
+import org.keelfs.client.quorum.ChunkIo.LookupResult;
 import org.keelfs.client.quorum.OpenChunk;
 import org.keelfs.client.quorum.StaleChunkException;
 import org.keelfs.model.Timestamp;
@@ -148,7 +148,7 @@ final class RangeEraser {
     private void drop(FilePages file, long from, long end, long deadlineNs) {
         for (; ; ) {
             List<FlushOp> onTheirWay = new ArrayList<>();
-            var freed = new FrameList(0);
+            var freed = new PageList(0);
             int cleaned = 0;
             try (var _ = file.lock.hold()) {
                 for (FlushOp op : file.flushes) {
@@ -180,11 +180,14 @@ final class RangeEraser {
     private void trimSome(FilePages file, List<ChunkRun> runs, boolean counted, long deadlineNs) {
         List<ChunkRun> left = runs;
         while (!left.isEmpty()) {
-            List<Want> wants =
+            List<ChunkLookup> wants =
                     left.stream()
-                            .map(r -> Want.of(file.inode, r.chunkIndex(), ChunkIo.Use.CHANGE))
+                            .map(
+                                    r ->
+                                            ChunkLookup.of(
+                                                    file.inode, r.chunkIndex(), ChunkIo.Use.CHANGE))
                             .toList();
-            List<WantAnswer> opened =
+            List<LookupResult> opened =
                     parts.openForWrites(wants).stream()
                             .map(each -> parts.waits().await(each, deadlineNs, "layouts"))
                             .toList();

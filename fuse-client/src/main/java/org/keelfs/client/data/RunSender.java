@@ -16,8 +16,8 @@ import org.keelfs.base.Futures;
 import org.keelfs.buffer.BudgetExceededException;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.client.quorum.ChunkIo;
-import org.keelfs.client.quorum.ChunkIo.Want;
-import org.keelfs.client.quorum.ChunkIo.WantAnswer;
+import org.keelfs.client.quorum.ChunkIo.ChunkLookup;
+import org.keelfs.client.quorum.ChunkIo.LookupResult;
 import org.keelfs.client.quorum.OpenChunk;
 import org.keelfs.client.quorum.StaleChunkException;
 import org.keelfs.crypto.ChunkKey;
@@ -74,11 +74,11 @@ final class RunSender {
     /** The same with the chunks that {@link #open} gave. */
     void send(
             List<FlushOp> ops,
-            Map<ChunkOf, CompletableFuture<WantAnswer>> chunks,
+            Map<ChunkOf, CompletableFuture<LookupResult>> chunks,
             long deadlineNs) {
         for (FlushOp op : ops) {
             op.deadlineNs = deadlineNs;
-            WantAnswer opened;
+            LookupResult opened;
             try {
                 var chunk = chunks.get(new ChunkOf(op.file.inode, op.where.chunkIndex()));
                 opened = awaitLayout(op, Objects.requireNonNull(chunk));
@@ -105,15 +105,15 @@ final class RunSender {
     }
 
     /** Opens the chunks of all runs. One call gets the layouts. Does not wait. */
-    Map<ChunkOf, CompletableFuture<WantAnswer>> open(List<FlushOp> ops) {
-        var chunks = new HashMap<ChunkOf, CompletableFuture<WantAnswer>>();
-        var wants = new LinkedHashMap<ChunkOf, Want>();
+    Map<ChunkOf, CompletableFuture<LookupResult>> open(List<FlushOp> ops) {
+        var chunks = new HashMap<ChunkOf, CompletableFuture<LookupResult>>();
+        var wants = new LinkedHashMap<ChunkOf, ChunkLookup>();
         for (FlushOp op : ops) {
             var chunk = new ChunkOf(op.file.inode, op.where.chunkIndex());
             if (chunks.containsKey(chunk) || wants.containsKey(chunk)) {
                 continue;
             }
-            WantAnswer known = io.known(chunk.inode, chunk.index, ChunkIo.Use.CHANGE);
+            LookupResult known = io.known(chunk.inode, chunk.index, ChunkIo.Use.CHANGE);
             if (known == null || known.chunk() == null || known.pack() != 0) {
                 wants.put(chunk, want(chunk));
             } else {
@@ -127,8 +127,8 @@ final class RunSender {
         return chunks;
     }
 
-    private Want want(ChunkOf chunk) {
-        return Want.create(chunk.inode, chunk.index, parts.keys().newWrapped());
+    private ChunkLookup want(ChunkOf chunk) {
+        return ChunkLookup.create(chunk.inode, chunk.index, parts.keys().newWrapped());
     }
 
     private void acquire(FlushOp op) {
@@ -145,7 +145,7 @@ final class RunSender {
     }
 
     /** Encrypts and sends. Holds its part of the window to the end. */
-    private void write(FlushOp op, WantAnswer opened) {
+    private void write(FlushOp op, LookupResult opened) {
         try {
             if (op.file.gone) {
                 // The lease of these bytes is lost. The layout may already belong to the next lease
@@ -179,7 +179,7 @@ final class RunSender {
                 pass.encrypt(
                         op.where.run().first() + i,
                         parts.pool().slab(op.frames[i]),
-                        FramePool.at(op.frames[i]),
+                        PagePool.at(op.frames[i]),
                         target,
                         i * Payload.STORED_SECTOR_BYTES);
             }
@@ -248,7 +248,7 @@ final class RunSender {
 
     /** Enters the result. */
     private void end(FlushOp op, @Nullable FsException failure, int allocatedDelta) {
-        var freed = new FrameList(0);
+        var freed = new PageList(0);
         int cleaned;
         try (var _ = op.file.lock.hold()) {
             cleaned = op.file.finish(op, failure == null, freed);
@@ -269,7 +269,7 @@ final class RunSender {
     }
 
     /** The write's deadline may pass before the opening's. The error then says why it waited. */
-    private WantAnswer awaitLayout(FlushOp op, CompletableFuture<WantAnswer> opened) {
+    private LookupResult awaitLayout(FlushOp op, CompletableFuture<LookupResult> opened) {
         try {
             return parts.waits().await(opened, op.deadlineNs, "layout");
         } catch (FsException e) {

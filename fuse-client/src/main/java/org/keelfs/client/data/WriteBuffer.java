@@ -21,7 +21,7 @@ final class WriteBuffer {
     private static final int AHEAD_SECTORS = 64;
 
     /** A writer that waits for room checks this often whether the nodes are full. */
-    private static final long LOOK_AGAIN_NS = 250_000_000;
+    private static final long POLL_INTERVAL_NS = 250_000_000;
 
     /**
      * Runs of 1 MiB that a streaming writer may be ahead of the nodes, unless their window is
@@ -89,7 +89,7 @@ final class WriteBuffer {
             return Outcome.WOULD_WAIT;
         }
         int unused = sectors;
-        @Nullable FrameList spare = null;
+        @Nullable PageList spare = null;
         try {
             spare = mayWait ? cache.take(sectors, deadlineNs) : cache.tryTake(sectors);
             if (spare == null) {
@@ -210,7 +210,7 @@ final class WriteBuffer {
                     break;
                 }
                 if (room.tryAcquire(
-                        sectors, Math.min(leftNs, LOOK_AGAIN_NS), TimeUnit.NANOSECONDS)) {
+                        sectors, Math.min(leftNs, POLL_INTERVAL_NS), TimeUnit.NANOSECONDS)) {
                     return true;
                 }
             }
@@ -277,7 +277,7 @@ final class WriteBuffer {
     }
 
     /** Returns the number of permits that are in use now. */
-    private int take(FilePages file, long offset, ByteBuffer source, FrameList spare) {
+    private int take(FilePages file, long offset, ByteBuffer source, PageList spare) {
         long end = offset + source.remaining();
         file.outdateFetches(RunSplitter.sectorOf(offset), RunSplitter.sectorEnd(end));
         file.storedEnd.onWrite(end);

@@ -34,7 +34,7 @@ public final class DirectoryDelegation {
      * A look at a directory this soon after a change is taken for the beginning of the next one.
      * The change itself may have waited for a time slice.
      */
-    private static final long LOOK_NS = 50_000_000;
+    private static final long POLL_INTERVAL_NS = 50_000_000;
 
     /** A time slice with fewer changes is short: it did not pay for the move of the lease. */
     private static final int CHANGES_MIN = 4;
@@ -120,7 +120,7 @@ public final class DirectoryDelegation {
      * slices asks for WRITE here.
      */
     public void beforeLook(Call call, InodeId directory) {
-        if (!leases.covers(directory, LeaseMode.READ) && isDue(directory, LOOK_NS, true)) {
+        if (!leases.covers(directory, LeaseMode.READ) && isDue(directory, POLL_INTERVAL_NS, true)) {
             call.beforeWait();
             boolean _ = takeOver(call, directory);
         }

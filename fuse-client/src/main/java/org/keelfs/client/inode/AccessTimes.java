@@ -68,7 +68,7 @@ public final class AccessTimes {
     public boolean isDue(Attributes seen, int flags) {
         boolean asked = (flags & OpenFlags.NO_ATIME) == 0;
         return asked
-                && !seen.inode().isOld()
+                && !seen.inode().isInSnapshot()
                 && rule.notes(seen)
                 && !InodeFlags.keepsNoAccessTime(seen)
                 && (seen.atimeNs() <= seen.mtimeNs()

@@ -63,7 +63,7 @@ public final class KernelNames {
     static final long SECOND_ATTEMPT_NS = 200_000_000;
 
     /** Pause between two checks for a call that keeps the names from expiring. */
-    private static final long LOOK_MS = 50;
+    private static final long POLL_INTERVAL_MS = 50;
 
     /** Names of one directory that the kernel may have. Guarded by itself. */
     private static final class Directory {
@@ -262,7 +262,7 @@ public final class KernelNames {
                             Errno.ESTALE, directory + ": the caller has locked the directory");
                 }
                 try {
-                    told.wait(LOOK_MS);
+                    told.wait(POLL_INTERVAL_MS);
                 } catch (InterruptedException e) {
                     throw new FsException(Errno.EINTR, "interrupted while names were expired");
                 }

@@ -39,7 +39,7 @@ public final class MovedFiles {
     /** A thread that has sent a request sleeps within this time, also on a busy host. */
     private static final long ASLEEP_NS = 1_000_000_000;
 
-    private static final long LOOK_AGAIN_NS = 100_000;
+    private static final long POLL_INTERVAL_NS = 100_000;
 
     /** A name of an inode. */
     public record ToldName(InodeId inode, InodeId parent, Name name) {}
@@ -105,7 +105,7 @@ public final class MovedFiles {
         try {
             String state = Files.readString(file);
             while (state.startsWith("running") && System.nanoTime() - beganNs < ASLEEP_NS) {
-                LockSupport.parkNanos(LOOK_AGAIN_NS);
+                LockSupport.parkNanos(POLL_INTERVAL_NS);
                 state = Files.readString(file);
             }
             boolean x86 = Files.readString(Path.of("/proc/sys/kernel/arch")).startsWith("x86_64");

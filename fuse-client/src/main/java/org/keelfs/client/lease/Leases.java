@@ -32,7 +32,7 @@ public final class Leases {
      * signal: by a renewal of the session, or because the request has begun to hold up the recall.
      * The signal at the end of this recall would never come.
      */
-    private static final long LOOK_AGAIN_NS = 20_000_000;
+    private static final long POLL_INTERVAL_NS = 20_000_000;
 
     final LeaseEntries entries = new LeaseEntries();
     private final MetadataSession session;
@@ -185,7 +185,7 @@ public final class Leases {
                 if (entry.acquiring
                         || entry.holder.isReturning()
                         || entry.holder.isGrantPending()) {
-                    entry.awaitChange(deadlines.leftNs(deadlineNs), LOOK_AGAIN_NS, inode);
+                    entry.awaitChange(deadlines.leftNs(deadlineNs), POLL_INTERVAL_NS, inode);
                     continue;
                 }
                 entry.acquiring = true;

@@ -50,7 +50,7 @@ import org.keelfs.client.vfs.Vfs;
 import org.keelfs.client.vfs.VfsOptions;
 import org.keelfs.config.TlsFiles;
 import org.keelfs.crypto.VolumeKeys;
-import org.keelfs.join.CertificateKeeper;
+import org.keelfs.join.CertificateRenewer;
 import org.keelfs.metrics.Meters;
 import org.keelfs.metrics.MetricsEndpoint;
 import org.keelfs.model.InodeId;
@@ -621,10 +621,10 @@ public final class ClientStack implements AutoCloseable {
     /** A mount may run for longer than a certificate is good. */
     private void keepCertificate() {
         var renewer =
-                new CertificateKeeper(
+                new CertificateRenewer(
                         this::tls,
                         config.cert(),
-                        CertificateKeeper.over(control),
+                        CertificateRenewer.over(control),
                         transport,
                         blocking);
         closers.push(renewer::close);

@@ -11,7 +11,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.keelfs.client.activity.Inspector;
 import org.keelfs.client.activity.MountInspector;
 import org.keelfs.client.api.FileSystem;
-import org.keelfs.client.rights.SwappedIds;
+import org.keelfs.client.rights.IdMappedFileSystem;
 import org.keelfs.fuse.FuseMount;
 import org.keelfs.fuse.jnr.JnrMount;
 import org.keelfs.fuse.kernel.KernelMount;
@@ -101,7 +101,7 @@ public final class Mount {
             lostAndFound.start();
             mount.start(forKernel(stack.fileSystem(), mount), inspector(stack));
             Runtime.getRuntime().addShutdownHook(hook);
-            // SIGHUP only opens the log again. CertificateKeeper renews the certificate.
+            // SIGHUP only opens the log again. CertificateRenewer renews the certificate.
             DaemonProcess.onHangUp(() -> {});
             onReady.run();
             while (!mount.awaitEnd(POLL)) {
@@ -124,7 +124,7 @@ public final class Mount {
 
     private static FileSystem forKernel(FileSystem files, FuseMount mount) {
         return files.rights().isPerson()
-                ? new SwappedIds(
+                ? new IdMappedFileSystem(
                         files, Host.ownId("unix:uid"), Host.ownId("unix:gid"), mount.cache())
                 : files;
     }

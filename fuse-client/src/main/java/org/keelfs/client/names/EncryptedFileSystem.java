@@ -191,7 +191,7 @@ public final class EncryptedFileSystem extends ForwardingFileSystem {
         Entry found = inner.lookup(call, parent, stored);
         // Only ".snapshots" in the root, and "." and ".." below it, lead to that directory.
         boolean mayLeadThere =
-                parent.isOld()
+                parent.isInSnapshot()
                         ? EntryNames.isDots(name)
                         : name.equals(Name.SNAPSHOTS) && stored.equals(name);
         return mayLeadThere && found.attributes().inode().isSnapshotDirectory()

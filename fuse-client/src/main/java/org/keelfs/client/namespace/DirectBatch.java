@@ -38,7 +38,7 @@ final class DirectBatch implements BatchSource {
             case SetAttributesCommand c when c.size() != null -> Stream.of(c.inode());
             case SetSharedCommand c -> Stream.of(c.inode());
             case CloneCommand c ->
-                    Stream.of(c.source(), c.target()).filter(inode -> !inode.isOld());
+                    Stream.of(c.source(), c.target()).filter(inode -> !inode.isInSnapshot());
             default -> Stream.empty();
         };
     }

@@ -170,7 +170,7 @@ public final class PackReader {
     /**
      * Passes an answer for a writer on when {@link OpenChunk#findUncovered} has ended. Never waits.
      */
-    public CompletableFuture<ChunkIo.WantAnswer> beforeWrites(ChunkIo.WantAnswer opened) {
+    public CompletableFuture<ChunkIo.LookupResult> beforeWrites(ChunkIo.LookupResult opened) {
         OpenChunk chunk = opened.chunk();
         if (chunk == null || opened.pack() == 0) {
             return CompletableFuture.completedFuture(opened);

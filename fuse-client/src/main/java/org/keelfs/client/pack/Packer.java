@@ -17,7 +17,7 @@ import org.keelfs.buffer.BufferPool;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.pack.PackResult.Fate;
 import org.keelfs.client.quorum.ChunkIo;
-import org.keelfs.client.quorum.ChunkIo.WantAnswer;
+import org.keelfs.client.quorum.ChunkIo.LookupResult;
 import org.keelfs.client.quorum.OpenChunk;
 import org.keelfs.client.quorum.RepackedException;
 import org.keelfs.crypto.MasterKey;
@@ -120,7 +120,7 @@ public final class Packer implements AutoCloseable {
                 .indexes();
     }
 
-    private record Found(ChunkPosition at, WantAnswer answer) {}
+    private record Found(ChunkPosition at, LookupResult answer) {}
 
     private Found find(Call call, InodeId inode, long index, ChunkIo.Use use) {
         return files.underLease(
@@ -130,7 +130,7 @@ public final class Packer implements AutoCloseable {
                         new Found(
                                 new ChunkPosition(id, index),
                                 PackParts.await(
-                                        io.openEach(List.of(ChunkIo.Want.of(id, index, use)))
+                                        io.openEach(List.of(ChunkIo.ChunkLookup.of(id, index, use)))
                                                 .getFirst())));
     }
 

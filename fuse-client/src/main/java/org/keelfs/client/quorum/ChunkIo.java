@@ -61,15 +61,16 @@ public final class ChunkIo implements AutoCloseable {
      *
      * @param wrappedKey the key for a new chunk; null: do not create one
      */
-    public record Want(InodeId inode, long chunkIndex, byte @Nullable [] wrappedKey, Use use) {
+    public record ChunkLookup(
+            InodeId inode, long chunkIndex, byte @Nullable [] wrappedKey, Use use) {
         /** For writing. Creates the chunk if need be. */
-        public static Want create(InodeId inode, long chunkIndex, byte[] wrappedKey) {
-            return new Want(inode, chunkIndex, wrappedKey, Use.CHANGE);
+        public static ChunkLookup create(InodeId inode, long chunkIndex, byte[] wrappedKey) {
+            return new ChunkLookup(inode, chunkIndex, wrappedKey, Use.CHANGE);
         }
 
         /** An existing chunk. */
-        public static Want of(InodeId inode, long chunkIndex, Use use) {
-            return new Want(inode, chunkIndex, null, use);
+        public static ChunkLookup of(InodeId inode, long chunkIndex, Use use) {
+            return new ChunkLookup(inode, chunkIndex, null, use);
         }
     }
 
@@ -79,14 +80,14 @@ public final class ChunkIo implements AutoCloseable {
      * @param chunk null when the chunk has no replicas
      * @param pack has the sectors that have no timestamp at the replicas; 0: they read as zeros
      */
-    public record WantAnswer(@Nullable OpenChunk chunk, long pack) {
+    public record LookupResult(@Nullable OpenChunk chunk, long pack) {
         /** A chunk with replicas, or none. */
-        public WantAnswer(@Nullable OpenChunk chunk) {
+        public LookupResult(@Nullable OpenChunk chunk) {
             this(chunk, chunk == null ? 0 : chunk.pack());
         }
 
         /** No such chunk. */
-        public static final WantAnswer ABSENT = new WantAnswer(null);
+        public static final LookupResult ABSENT = new LookupResult(null);
     }
 
     private final LayoutSource layouts;
@@ -132,7 +133,7 @@ public final class ChunkIo implements AutoCloseable {
      */
     private static final long LAST_ANSWERS_NS = 5_000_000;
 
-    private static final long LOOK_NS = 50_000;
+    private static final long POLL_INTERVAL_NS = 50_000;
 
     private final ScheduledFuture<?> sweeping;
     private final ScheduledFuture<?> shedding;
@@ -211,7 +212,7 @@ public final class ChunkIo implements AutoCloseable {
         return new SharedIo(opener, new SharedChunks(opener, device, newKey, workers));
     }
 
-    private ChunkState state(Want want) {
+    private ChunkState state(ChunkLookup want) {
         synchronized (closed) {
             WholeChunk whole = want.chunkIndex == 0 ? closed.remove(want.inode) : null;
             ChunkState state =
@@ -313,9 +314,9 @@ public final class ChunkIo implements AutoCloseable {
     }
 
     /** The answer to a want if it is known here, otherwise null. */
-    public @Nullable WantAnswer known(InodeId inode, long chunkIndex, Use use) {
+    public @Nullable LookupResult known(InodeId inode, long chunkIndex, Use use) {
         ChunkState state = chunks.get(new ChunkPosition(inode, chunkIndex));
-        WantAnswer known =
+        LookupResult known =
                 state == null ? null : state.usable(false, use, layouts.mayRewrite(inode));
         return OpenChunk.ifExpired(known) == null ? known : null;
     }
@@ -324,7 +325,7 @@ public final class ChunkIo implements AutoCloseable {
      * Answers each want by itself, so that none waits for the nodes of another. Unknown chunks cost
      * one call to the metadata server.
      */
-    public List<CompletableFuture<WantAnswer>> openEach(List<Want> wants) {
+    public List<CompletableFuture<LookupResult>> openEach(List<ChunkLookup> wants) {
         return opener.open(wants.stream().map(this::state).toList(), wants);
     }
 
@@ -334,7 +335,7 @@ public final class ChunkIo implements AutoCloseable {
     }
 
     /** All answers of {@link #openEach} together, in the order of the wants. */
-    public CompletableFuture<List<WantAnswer>> open(List<Want> wants) {
+    public CompletableFuture<List<LookupResult>> open(List<ChunkLookup> wants) {
         return Futures.all(openEach(wants));
     }
 
@@ -347,8 +348,8 @@ public final class ChunkIo implements AutoCloseable {
     }
 
     /** Opens a chunk again because its epoch has ended. */
-    private CompletableFuture<WantAnswer> reopen(OpenChunk chunk) {
-        return openEach(List.of(Want.of(chunk.inode(), chunk.index(), Use.READ))).getFirst();
+    private CompletableFuture<LookupResult> reopen(OpenChunk chunk) {
+        return openEach(List.of(ChunkLookup.of(chunk.inode(), chunk.index(), Use.READ))).getFirst();
     }
 
     /**
@@ -573,7 +574,7 @@ public final class ChunkIo implements AutoCloseable {
         long untilNs = System.nanoTime() + LAST_ANSWERS_NS;
         for (OpenChunk chunk : open(chunks(inode, 0, Long.MAX_VALUE))) {
             while (chunk.awaitsAnswer() && System.nanoTime() - untilNs < 0) {
-                LockSupport.parkNanos(LOOK_NS);
+                LockSupport.parkNanos(POLL_INTERVAL_NS);
             }
             synchronized (chunk) {
                 WholeChunk given = chunk.session().handOver();

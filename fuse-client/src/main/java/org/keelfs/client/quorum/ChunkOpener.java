@@ -15,7 +15,7 @@ import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
-import org.keelfs.client.quorum.ChunkIo.WantAnswer;
+import org.keelfs.client.quorum.ChunkIo.LookupResult;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.InodeId;
@@ -89,7 +89,7 @@ final class ChunkOpener {
             ChunkState state,
             ChunkIo.Use use,
             byte @Nullable [] offeredKey,
-            CompletableFuture<WantAnswer> result,
+            CompletableFuture<LookupResult> result,
             long deadlineNs) {}
 
     ChunkOpener(
@@ -178,8 +178,9 @@ final class ChunkOpener {
      * Opens all chunks that are not open. One call gets the layouts of those that no other caller
      * is opening.
      */
-    List<CompletableFuture<WantAnswer>> open(List<ChunkState> states, List<ChunkIo.Want> wants) {
-        var results = new ArrayList<CompletableFuture<WantAnswer>>();
+    List<CompletableFuture<LookupResult>> open(
+            List<ChunkState> states, List<ChunkIo.ChunkLookup> wants) {
+        var results = new ArrayList<CompletableFuture<LookupResult>>();
         var asked = new ArrayList<Opening>();
         for (int i = 0; i < states.size(); i++) {
             results.add(join(states.get(i), wants.get(i), asked));
@@ -190,11 +191,11 @@ final class ChunkOpener {
         return results;
     }
 
-    private CompletableFuture<WantAnswer> join(
-            ChunkState state, ChunkIo.Want want, List<Opening> asked) {
+    private CompletableFuture<LookupResult> join(
+            ChunkState state, ChunkIo.ChunkLookup want, List<Opening> asked) {
         byte[] key = want.wrappedKey();
         boolean create = key != null;
-        WantAnswer known =
+        LookupResult known =
                 state.usable(create, want.use(), layouts.mayRewrite(state.position.inode()));
         if (known != null) {
             OpenChunk expired = OpenChunk.ifExpired(known);
@@ -202,7 +203,7 @@ final class ChunkOpener {
                     ? CompletableFuture.completedFuture(known)
                     : renew(expired).handle((_, _) -> known);
         }
-        var mine = new CompletableFuture<WantAnswer>();
+        var mine = new CompletableFuture<LookupResult>();
         var others = state.join(create, want.use(), mine);
         if (others != null) {
             // A reader may have joined a writer, and needs no room itself.
@@ -307,7 +308,7 @@ final class ChunkOpener {
                             Errno.EIO,
                             opening.state.position + " is packed, and may not be written"));
         } else if (layout.getPacked()) {
-            opening.state.answered(opening.result, new WantAnswer(null, layout.getPack()));
+            opening.state.answered(opening.result, new LookupResult(null, layout.getPack()));
         } else if (layout.getAbsent()) {
             opening.state.opened(opening.result, null);
         } else {

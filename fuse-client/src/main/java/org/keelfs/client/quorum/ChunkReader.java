@@ -46,7 +46,7 @@ final class ChunkReader {
 
     /** Opens a chunk again because its epoch has ended. */
     interface Reopener {
-        CompletableFuture<ChunkIo.WantAnswer> reopen(OpenChunk chunk);
+        CompletableFuture<ChunkIo.LookupResult> reopen(OpenChunk chunk);
     }
 
     /**
@@ -315,7 +315,7 @@ final class ChunkReader {
                                     });
         }
 
-        private void onReopened(ChunkIo.WantAnswer opened) {
+        private void onReopened(ChunkIo.LookupResult opened) {
             OpenChunk next = chunk.requireSamePack(opened).chunk();
             // A copy has the key of its origin, and began with its bytes.
             if (next != null && next.keyId() == chunk.keyId()) {

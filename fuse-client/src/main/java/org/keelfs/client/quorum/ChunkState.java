@@ -4,7 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FsException;
-import org.keelfs.client.quorum.ChunkIo.WantAnswer;
+import org.keelfs.client.quorum.ChunkIo.LookupResult;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.ReadRound;
@@ -21,10 +21,10 @@ final class ChunkState {
 
     /** The answer while the chunk has no replicas: it is absent or packed. */
     @GuardedBy("this")
-    private @Nullable WantAnswer bare;
+    private @Nullable LookupResult bare;
 
     @GuardedBy("this")
-    private @Nullable CompletableFuture<WantAnswer> opening;
+    private @Nullable CompletableFuture<LookupResult> opening;
 
     @GuardedBy("this")
     private boolean openingCreates;
@@ -85,12 +85,12 @@ final class ChunkState {
     }
 
     /** The known answer if it is good for this use, otherwise null. */
-    synchronized @Nullable WantAnswer usable(boolean create, ChunkIo.Use use, boolean writeHeld) {
+    synchronized @Nullable LookupResult usable(boolean create, ChunkIo.Use use, boolean writeHeld) {
         OpenChunk chunk = open;
         if (chunk != null) {
             chunk.touch();
             return isGood(chunk, use, writeHeld) && chunk.stale() == 0
-                    ? new WantAnswer(chunk)
+                    ? new LookupResult(chunk)
                     : null;
         }
         return bare == null || create || (bare.pack() != 0 && use == ChunkIo.Use.CHANGE)
@@ -121,8 +121,8 @@ final class ChunkState {
      * Joins an opening in progress. Returns null when there is none, and the caller has to begin
      * one.
      */
-    synchronized @Nullable CompletableFuture<WantAnswer> join(
-            boolean create, ChunkIo.Use use, CompletableFuture<WantAnswer> mine) {
+    synchronized @Nullable CompletableFuture<LookupResult> join(
+            boolean create, ChunkIo.Use use, CompletableFuture<LookupResult> mine) {
         boolean does = use == ChunkIo.Use.READ || use == openingFor;
         if (opening != null && does && (openingCreates || !create)) {
             return opening;
@@ -134,11 +134,11 @@ final class ChunkState {
     }
 
     /** The opening has ended. Null: there is no such chunk. */
-    void opened(CompletableFuture<WantAnswer> mine, @Nullable OpenChunk chunk) {
-        answered(mine, new WantAnswer(chunk));
+    void opened(CompletableFuture<LookupResult> mine, @Nullable OpenChunk chunk) {
+        answered(mine, new LookupResult(chunk));
     }
 
-    void answered(CompletableFuture<WantAnswer> mine, WantAnswer answer) {
+    void answered(CompletableFuture<LookupResult> mine, LookupResult answer) {
         OpenChunk chunk = answer.chunk();
         synchronized (this) {
             // A later opening may have made a chunk here already.
@@ -156,12 +156,12 @@ final class ChunkState {
         mine.complete(answer);
     }
 
-    void failed(CompletableFuture<WantAnswer> mine, FsException failure) {
+    void failed(CompletableFuture<LookupResult> mine, FsException failure) {
         ended(mine);
         mine.completeExceptionally(failure);
     }
 
-    private synchronized void ended(CompletableFuture<WantAnswer> mine) {
+    private synchronized void ended(CompletableFuture<LookupResult> mine) {
         if (mine.equals(opening)) {
             opening = null;
         }

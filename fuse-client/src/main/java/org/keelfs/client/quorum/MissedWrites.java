@@ -30,7 +30,7 @@ public final class MissedWrites {
     /** Closed connections fail their calls at once. This bounds the wait on a busy host. */
     private static final long SETTLE_NS = TimeUnit.SECONDS.toNanos(1);
 
-    private static final long LOOK_NS = TimeUnit.MILLISECONDS.toNanos(1);
+    private static final long POLL_INTERVAL_NS = TimeUnit.MILLISECONDS.toNanos(1);
 
     /**
      * @param atNs time of the last failed request
@@ -136,7 +136,7 @@ public final class MissedWrites {
     public void awaitSettled() {
         long untilNs = System.nanoTime() + SETTLE_NS;
         while (writesInFlight.get() > 0 && System.nanoTime() - untilNs < 0) {
-            LockSupport.parkNanos(LOOK_NS);
+            LockSupport.parkNanos(POLL_INTERVAL_NS);
         }
     }
 }

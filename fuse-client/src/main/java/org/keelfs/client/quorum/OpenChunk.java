@@ -21,7 +21,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.client.quorum.ChunkIo.WantAnswer;
+import org.keelfs.client.quorum.ChunkIo.LookupResult;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.InodeId;
@@ -197,7 +197,7 @@ public class OpenChunk {
     }
 
     /** The chunk if the nodes would refuse a request, or null. */
-    static @Nullable OpenChunk ifExpired(@Nullable WantAnswer opened) {
+    static @Nullable OpenChunk ifExpired(@Nullable LookupResult opened) {
         return opened != null && opened.chunk() instanceof OpenChunk chunk && chunk.isExpired()
                 ? chunk
                 : null;
@@ -387,7 +387,7 @@ public class OpenChunk {
     }
 
     /** Returns a later answer for this position, unless the chunk was packed in between. */
-    WantAnswer requireSamePack(WantAnswer later) {
+    LookupResult requireSamePack(LookupResult later) {
         if (later.pack() != pack()
                 || (later.pack() != 0
                         && (later.chunk() == null || !later.chunk().id().equals(id())))) {

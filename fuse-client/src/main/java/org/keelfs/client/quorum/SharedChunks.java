@@ -14,7 +14,7 @@ import org.keelfs.base.BoundedMap;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
-import org.keelfs.client.quorum.ChunkIo.WantAnswer;
+import org.keelfs.client.quorum.ChunkIo.LookupResult;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
 import org.keelfs.register.ChunkGrant;
@@ -102,16 +102,16 @@ final class SharedChunks {
      * @return without a chunk: it is absent or packed
      * @throws FsException EINTR, or the server's refusal
      */
-    WantAnswer open(long index, boolean writes) {
+    LookupResult open(long index, boolean writes) {
         SharedPosition position = position(index);
         for (long pauseMs = PAUSE_FIRST_MS; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS)) {
             OpenChunk known = position.usable();
             if (known != null) {
                 known.touch();
-                return new WantAnswer(known);
+                return new LookupResult(known);
             }
             try {
-                WantAnswer answer = openAlone(position, writes);
+                LookupResult answer = openAlone(position, writes);
                 if (answer != null) {
                     return answer;
                 }
@@ -123,12 +123,12 @@ final class SharedChunks {
         }
     }
 
-    private @Nullable WantAnswer openAlone(SharedPosition position, boolean writes)
+    private @Nullable LookupResult openAlone(SharedPosition position, boolean writes)
             throws InterruptedException {
         position.opening.lockInterruptibly();
         try {
             OpenChunk known = position.usable();
-            return known == null ? ask(position, writes) : new WantAnswer(known);
+            return known == null ? ask(position, writes) : new LookupResult(known);
         } finally {
             position.opening.unlock();
         }
@@ -166,7 +166,7 @@ final class SharedChunks {
     }
 
     /** One attempt, under the position's lock. Null: try again. */
-    private @Nullable WantAnswer ask(SharedPosition position, boolean writes)
+    private @Nullable LookupResult ask(SharedPosition position, boolean writes)
             throws InterruptedException {
         OpenChunk known = position.chunk;
         long knownEpoch = known == null ? 0 : known.epoch();
@@ -200,13 +200,13 @@ final class SharedChunks {
         layout.getReplicasList().forEach(parts.nodes()::learn);
         if (known != null && known.epoch() == layout.getEpoch()) {
             known.renew(layout);
-            return known.stale() == 0 ? new WantAnswer(known) : null;
+            return known.stale() == 0 ? new LookupResult(known) : null;
         }
         if (known != null) {
             known.endEpoch();
         }
         return layout.getAbsent() || layout.getPacked()
-                ? new WantAnswer(null, layout.getPack())
+                ? new LookupResult(null, layout.getPack())
                 : join(position, layout, yields);
     }
 
@@ -217,7 +217,7 @@ final class SharedChunks {
                 .setShared(true);
     }
 
-    private @Nullable WantAnswer join(SharedPosition position, Layout layout, long yields)
+    private @Nullable LookupResult join(SharedPosition position, Layout layout, long yields)
             throws InterruptedException {
         var chunk =
                 new OpenChunk(parts, layout, opener.grant(layout, ChunkGrant.Mode.SHARED), yields);
@@ -230,7 +230,7 @@ final class SharedChunks {
             position.ended = 0;
             var _ = opener.report(chunk);
         }
-        return chunk.stale() == 0 ? new WantAnswer(chunk) : null;
+        return chunk.stale() == 0 ? new LookupResult(chunk) : null;
     }
 
     private boolean seal(SharedPosition position, OpenChunk chunk, Layout layout)

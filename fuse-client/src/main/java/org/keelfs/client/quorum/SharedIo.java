@@ -8,7 +8,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.client.quorum.ChunkIo.WantAnswer;
+import org.keelfs.client.quorum.ChunkIo.LookupResult;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.model.Timestamp;
@@ -69,7 +69,7 @@ public final class SharedIo {
      * @param creates whether an absent chunk is created
      */
     public void prepare(long index, boolean creates) {
-        if (chunks.open(index, false).equals(WantAnswer.ABSENT) && creates) {
+        if (chunks.open(index, false).equals(LookupResult.ABSENT) && creates) {
             var _ = chunks.open(index, true);
         }
     }
@@ -81,7 +81,7 @@ public final class SharedIo {
      */
     public long read(long index, SectorRun run, RunTarget target) {
         while (true) {
-            WantAnswer opened = chunks.open(index, false);
+            LookupResult opened = chunks.open(index, false);
             if (opened.chunk() == null || tryRead(opened.chunk(), run, target)) {
                 return opened.pack();
             }
@@ -123,7 +123,7 @@ public final class SharedIo {
     /** The runs of a range that may hold data, ascending. */
     public List<StampRun> data(long index, SectorRun range) {
         while (true) {
-            WantAnswer opened = chunks.open(index, false);
+            LookupResult opened = chunks.open(index, false);
             OpenChunk chunk = opened.chunk();
             if (opened.pack() != 0) {
                 return List.of(new StampRun(range, Timestamp.ofPack(1), false));
@@ -142,7 +142,7 @@ public final class SharedIo {
 
     /** Makes a run of a chunk a hole. */
     public void trim(long index, SectorRun run) {
-        if (!chunks.open(index, false).equals(WantAnswer.ABSENT)) {
+        if (!chunks.open(index, false).equals(LookupResult.ABSENT)) {
             write(index, run, _ -> _ -> null);
         }
     }

@@ -46,13 +46,13 @@ public final class MountQuotas {
     private final MetadataSession session;
     private final InodeReader reader;
     private final UnsentUsage unsent;
-    private final QuotaRooms rooms;
+    private final QuotaReservations rooms;
 
     public MountQuotas(MetadataSession session, InodeReader reader, UnsentUsage unsent) {
         this.session = session;
         this.reader = reader;
         this.unsent = unsent;
-        this.rooms = new QuotaRooms(session, unsent);
+        this.rooms = new QuotaReservations(session, unsent);
         session.news().onQuotaChange(rooms::onQuotaChange);
     }
 
@@ -79,7 +79,7 @@ public final class MountQuotas {
                 : rooms.reserve(call, searchOf(call, file), new Usage(blocks, 0));
     }
 
-    private QuotaRooms.Search searchOf(Call call, Attributes file) {
+    private QuotaReservations.Search searchOf(Call call, Attributes file) {
         return anew -> rooms.find(call, file.inode(), owners(file.uid(), file.gid()), anew).all();
     }
 
@@ -195,7 +195,7 @@ public final class MountQuotas {
                 || above(call, from, false).equals(above(call, to, false))) {
             return Reservation.none();
         }
-        QuotaRooms.Search gained =
+        QuotaReservations.Search gained =
                 anew -> {
                     var all = new ArrayList<>(above(call, to, anew));
                     all.removeAll(above(call, from, anew));

@@ -205,7 +205,10 @@ public final class CheckedFileSystem extends ForwardingFileSystem {
     /** {@link Vfs#cloneFile}. The clone needs the WRITE lease of a live source. */
     public void cloneFile(Call call, InodeId source, InodeId target) {
         vfs.cloneFile(
-                allowed(call, source, source.isOld() ? Modes.READ : Modes.READ | Modes.WRITE),
+                allowed(
+                        call,
+                        source,
+                        source.isInSnapshot() ? Modes.READ : Modes.READ | Modes.WRITE),
                 source,
                 target);
     }

@@ -33,7 +33,7 @@ public final class ReadOnlySnapshots extends ForwardingFileSystem {
     }
 
     private static void requireLive(InodeId inode) {
-        FsException.require(!inode.isOld(), Errno.EROFS, "a snapshot is read-only");
+        FsException.require(!inode.isInSnapshot(), Errno.EROFS, "a snapshot is read-only");
     }
 
     private void requireFree(InodeId parent, Name name, Errno ifReserved) {
@@ -78,7 +78,8 @@ public final class ReadOnlySnapshots extends ForwardingFileSystem {
     @Override
     public Entry link(Call call, InodeId inode, InodeId newParent, Name newName) {
         requireFree(newParent, newName, Errno.EEXIST);
-        FsException.require(!inode.isOld(), Errno.EXDEV, "a file of a snapshot gets no other name");
+        FsException.require(
+                !inode.isInSnapshot(), Errno.EXDEV, "a file of a snapshot gets no other name");
         return inner.link(call, inode, newParent, newName);
     }
 

@@ -42,7 +42,7 @@ final class FileRestore {
     private final Volume tree;
     private final FileSystem files;
     private final Call call;
-    private final RestoreOrder order;
+    private final RestoreOptions order;
     private final AttributeWriter attributes;
     private final FileComparison comparison;
 
@@ -52,7 +52,7 @@ final class FileRestore {
     /** The name that an old file gets. */
     record LiveName(InodeId parent, EntryPath path) {}
 
-    FileRestore(ClientStack client, Volume tree, RestoreOrder order, TransferReport report) {
+    FileRestore(ClientStack client, Volume tree, RestoreOptions order, TransferReport report) {
         this.client = client;
         this.tree = tree;
         this.files = tree.files();

@@ -35,7 +35,7 @@ public final class TreeRestore implements AutoCloseable {
     private final ClientStack client;
     private final Volume live;
     private final Volume old;
-    private final RestoreOrder order;
+    private final RestoreOptions order;
     private final TransferReport report;
     private final FileComparison comparison;
     private final FileRestore files;
@@ -60,7 +60,7 @@ public final class TreeRestore implements AutoCloseable {
     public TreeRestore(
             ClientStack client,
             Volume old,
-            RestoreOrder order,
+            RestoreOptions order,
             TransferReport report,
             ExecutorService workers) {
         this.workers = workers;

@@ -214,7 +214,8 @@ final class CopyOperations {
     /** A limited session gets no WRITE lease on a source that it may only read. Returns 0 then. */
     private long cloneIfAllowed(Call call, Range range) {
         try {
-            return !range.source.isOld() && reader.isKnownRefused(call, range.source, Modes.WRITE)
+            return !range.source.isInSnapshot()
+                            && reader.isKnownRefused(call, range.source, Modes.WRITE)
                     ? 0
                     : clone(call, range);
         } catch (FsException e) {
@@ -259,7 +260,8 @@ final class CopyOperations {
      * mounts, which wait for this very lease. No command waits for the file of a snapshot.
      */
     private LeaseUse writing(Call call, InodeId inode) {
-        return reader.use(call, inode, inode.isOld() ? LeaseMode.READ : LeaseMode.WRITE, false);
+        return reader.use(
+                call, inode, inode.isInSnapshot() ? LeaseMode.READ : LeaseMode.WRITE, false);
     }
 
     /** Whole chunks, and the source's last part if it becomes the target's end. Null for none. */

@@ -266,7 +266,7 @@ final class Recalls implements RecallTarget {
      */
     void pinIfOpen(InodeId inode) {
         FileState state = states.ifPresent(inode);
-        if (state == null || inode.isOld() || !state.handles.pinIfOpen()) {
+        if (state == null || inode.isInSnapshot() || !state.handles.pinIfOpen()) {
             return;
         }
         try {

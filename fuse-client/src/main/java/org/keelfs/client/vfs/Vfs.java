@@ -414,7 +414,7 @@ public final class Vfs implements FileSystem {
 
     @Override
     public byte[] getXattr(Call call, InodeId inode, Name name) {
-        if (name.equals(MountQuotas.USAGE) && !inode.isOld()) {
+        if (name.equals(MountQuotas.USAGE) && !inode.isInSnapshot()) {
             permissions.require(call, inode, Modes.READ);
             return quotas.usage(call, in(inode));
         }

@@ -35,7 +35,7 @@ final class Requests {
     private static final int EARLY_MAX = 256;
 
     /** Time between two looks into /proc for a request without a signal. */
-    private static final long LOOK_NS = 500_000_000;
+    private static final long POLL_INTERVAL_NS = 500_000_000;
 
     /**
      * A killed program gets its answer after this time, also if the call waits where no interrupt
@@ -138,7 +138,7 @@ final class Requests {
          * Whether no program needs the answer any more, although the kernel has sent no interrupt.
          */
         private boolean isOrphaned(long nowNs) {
-            if (pid == 0 || nowNs - lookedNs < LOOK_NS) {
+            if (pid == 0 || nowNs - lookedNs < POLL_INTERVAL_NS) {
                 return false;
             }
             lookedNs = nowNs;

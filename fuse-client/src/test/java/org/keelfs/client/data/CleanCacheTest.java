@@ -12,7 +12,7 @@ import org.keelfs.model.InodeId;
 class CleanCacheTest {
     private static final int FILES = 100;
 
-    private final FramePool pool = new FramePool(256);
+    private final PagePool pool = new PagePool(256);
     private final CleanCache cache = new CleanCache(pool);
 
     private FilePages written(long inode) {
@@ -30,7 +30,7 @@ class CleanCacheTest {
         FilePages kept = written(1);
         for (int i = 2; i <= FILES; i++) {
             FilePages file = written(i);
-            var freed = new FrameList(1);
+            var freed = new PageList(1);
             try (var _ = file.lock.hold()) {
                 var _ = file.drop(0, Long.MAX_VALUE, freed);
             }
@@ -47,7 +47,7 @@ class CleanCacheTest {
         for (FilePages file : files.subList(10, FILES)) {
             try (var _ = file.lock.hold()) {
                 FlushOp op = file.collect(new RunSplitter(1 << 20), false, 1).getFirst();
-                var _ = file.finish(op, true, new FrameList(0));
+                var _ = file.finish(op, true, new PageList(0));
             }
         }
         cache.resize(20);

@@ -30,7 +30,7 @@ class WriteBufferTest {
     private final MemoryCluster cluster = new MemoryCluster(1);
     private final ChunkIo clients =
             cluster.mount(new QuorumConfig(MemoryCluster.CHUNK_BYTES / 4096, 400, 200, 1_000));
-    private final FramePool pool = new FramePool(FRAMES);
+    private final PagePool pool = new PagePool(FRAMES);
     private final Semaphore room = new Semaphore(ROOM);
 
     @AfterEach

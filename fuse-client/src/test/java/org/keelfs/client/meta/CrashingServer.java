@@ -163,7 +163,7 @@ final class CrashingServer implements RpcCaller {
         long known = acknowledged;
         for (Command command : request.getCommandsList()) {
             long each = sequence++;
-            // As SubmitCommand has it: what is acknowledged is done, its answer forgotten.
+            // As SubmitTransaction has it: what is acknowledged is done, its answer forgotten.
             if (each > known && done.add(each)) {
                 log.add(new Entry(each, command, request.getAcknowledgedSequence()));
                 acknowledged = Math.max(acknowledged, request.getAcknowledgedSequence());

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.keelfs.buffer.PayloadBuffer;
-import org.keelfs.client.quorum.ChunkIo.Want;
+import org.keelfs.client.quorum.ChunkIo.ChunkLookup;
 import org.keelfs.client.quorum.MemoryNode.Mood;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Payload;
@@ -28,7 +28,7 @@ class AwaitedNodesTest {
         try (var cluster = new MemoryCluster(1);
                 ChunkIo mount = cluster.mount(new QuorumConfig(256, 200, 100, 20_000))) {
             var chunk =
-                    mount.open(List.of(Want.create(FILE, 0, new byte[] {1})))
+                    mount.open(List.of(ChunkLookup.create(FILE, 0, new byte[] {1})))
                             .join()
                             .getFirst()
                             .chunk();

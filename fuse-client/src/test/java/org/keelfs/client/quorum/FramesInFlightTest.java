@@ -13,8 +13,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.keelfs.buffer.PayloadBuffer;
-import org.keelfs.client.quorum.ChunkIo.Want;
-import org.keelfs.client.quorum.ChunkIo.WantAnswer;
+import org.keelfs.client.quorum.ChunkIo.ChunkLookup;
+import org.keelfs.client.quorum.ChunkIo.LookupResult;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
@@ -37,13 +37,13 @@ class FramesInFlightTest {
     }
 
     private void write(int sectors) {
-        var wants = new ArrayList<Want>();
+        var wants = new ArrayList<ChunkLookup>();
         for (int i = 0; i < CHUNKS; i++) {
-            wants.add(Want.create(new InodeId(7), i, new byte[] {(byte) i}));
+            wants.add(ChunkLookup.create(new InodeId(7), i, new byte[] {(byte) i}));
         }
-        List<WantAnswer> opened = mount.open(wants).join();
+        List<LookupResult> opened = mount.open(wants).join();
         cluster.nodes.forEach(node -> node.replyAfterMs = REPLY_MS);
-        for (WantAnswer each : opened) {
+        for (LookupResult each : opened) {
             OpenChunk chunk = Objects.requireNonNull(each.chunk());
             PayloadBuffer bytes = cluster.replies.allocate(sectors * Payload.STORED_SECTOR_BYTES);
             var run = new SectorRun(0, sectors);

@@ -11,7 +11,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.keelfs.client.quorum.ChunkIo.Want;
+import org.keelfs.client.quorum.ChunkIo.ChunkLookup;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.Payload;
@@ -36,7 +36,7 @@ class NearReadsTest {
     /** Reads one sector of each MiB. Returns the number of reads that each node has got. */
     private String read(ClientLocation location, Runnable afterWrites) {
         try (ChunkIo mount = cluster.mount(CONFIG, location)) {
-            var want = Want.create(new InodeId(7), 0, new byte[] {1});
+            var want = ChunkLookup.create(new InodeId(7), 0, new byte[] {1});
             OpenChunk chunk =
                     Objects.requireNonNull(mount.open(List.of(want)).join().getFirst().chunk());
             var runs =

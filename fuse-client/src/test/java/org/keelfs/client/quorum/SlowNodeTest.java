@@ -12,7 +12,7 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.keelfs.client.quorum.ChunkIo.Want;
+import org.keelfs.client.quorum.ChunkIo.ChunkLookup;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
@@ -35,7 +35,7 @@ class SlowNodeTest {
 
     @BeforeEach
     void writeAChunk() {
-        var want = Want.create(new InodeId(7), 0, new byte[] {1});
+        var want = ChunkLookup.create(new InodeId(7), 0, new byte[] {1});
         chunk = Objects.requireNonNull(mount.open(List.of(want)).join().getFirst().chunk());
         for (int turn = 0; turn < 3; turn++) {
             var bytes = cluster.replies.allocate(Payload.STORED_SECTOR_BYTES);

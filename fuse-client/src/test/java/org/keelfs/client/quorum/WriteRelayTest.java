@@ -190,7 +190,7 @@ final class WriteRelayTest {
     private void write(int count, SectorRun run) {
         var checks = new ArrayList<Callable<Boolean>>();
         for (int i = 0; i < count; i++) {
-            var want = ChunkIo.Want.create(new InodeId(++files + 6), 0, new byte[] {1});
+            var want = ChunkIo.ChunkLookup.create(new InodeId(++files + 6), 0, new byte[] {1});
             OpenChunk chunk =
                     Objects.requireNonNull(mount.open(List.of(want)).join().getFirst().chunk());
             byte[] bytes = new byte[run.count() * Payload.STORED_SECTOR_BYTES];
@@ -269,7 +269,7 @@ final class WriteRelayTest {
     @Test
     void theAnswerToAPushIsNoVote() {
         cluster.nodes.subList(1, 3).forEach(node -> node.mood = MemoryNode.Mood.FULL);
-        var want = ChunkIo.Want.create(new InodeId(7), 0, new byte[] {1});
+        var want = ChunkIo.ChunkLookup.create(new InodeId(7), 0, new byte[] {1});
         OpenChunk chunk =
                 Objects.requireNonNull(mount.open(List.of(want)).join().getFirst().chunk());
         var written = mount.write(chunk, RUN, mount.nextTimestamp(chunk), runs.allocate(RUN_BYTES));

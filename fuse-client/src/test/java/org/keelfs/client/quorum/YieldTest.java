@@ -17,9 +17,9 @@ import org.junit.jupiter.api.Timeout;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
+import org.keelfs.client.quorum.ChunkIo.ChunkLookup;
+import org.keelfs.client.quorum.ChunkIo.LookupResult;
 import org.keelfs.client.quorum.ChunkIo.Use;
-import org.keelfs.client.quorum.ChunkIo.Want;
-import org.keelfs.client.quorum.ChunkIo.WantAnswer;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.model.Timestamp;
@@ -29,7 +29,7 @@ import org.keelfs.register.ReadRound;
 @Timeout(value = 60, unit = TimeUnit.SECONDS)
 class YieldTest {
     private static final InodeId FILE = new InodeId(7);
-    private static final Want CHANGE = Want.of(FILE, 0, Use.CHANGE);
+    private static final ChunkLookup CHANGE = ChunkLookup.of(FILE, 0, Use.CHANGE);
     private static final SectorRun RUN = new SectorRun(0, 1);
     private static final QuorumConfig CONFIG = new QuorumConfig(16, 400, 200, 10_000);
 
@@ -42,11 +42,11 @@ class YieldTest {
         cluster.close();
     }
 
-    private static Want create(int key) {
-        return Want.create(FILE, 0, new byte[] {(byte) key});
+    private static ChunkLookup create(int key) {
+        return ChunkLookup.create(FILE, 0, new byte[] {(byte) key});
     }
 
-    private static OpenChunk open(ChunkIo io, Want want) {
+    private static OpenChunk open(ChunkIo io, ChunkLookup want) {
         return Objects.requireNonNull(io.openEach(List.of(want)).getFirst().join().chunk());
     }
 
@@ -87,7 +87,7 @@ class YieldTest {
     @Test
     void aLayoutOnItsWayTakesNoWrite() {
         cluster.leaseGranted = new CompletableFuture<>();
-        CompletableFuture<WantAnswer> late = mount.openEach(List.of(create(1))).getFirst();
+        CompletableFuture<LookupResult> late = mount.openEach(List.of(create(1))).getFirst();
 
         mount.yieldEpochs();
         cluster.leaseGranted.complete(true);
@@ -114,7 +114,7 @@ class YieldTest {
             var _ = write(writer, open(writer, create(1)));
         }
         cluster.inSnapshot = true;
-        return open(mount, Want.of(FILE, 0, Use.READ));
+        return open(mount, ChunkLookup.of(FILE, 0, Use.READ));
     }
 
     @Test
@@ -123,7 +123,7 @@ class YieldTest {
 
         mount.yieldEpochs();
 
-        assertEquals(new WantAnswer(chunk), mount.known(FILE, 0, Use.READ));
+        assertEquals(new LookupResult(chunk), mount.known(FILE, 0, Use.READ));
     }
 
     /**
@@ -134,9 +134,9 @@ class YieldTest {
         var _ = readInSnapshot();
         assertNull(mount.known(FILE, 0, Use.FREEZE));
 
-        OpenChunk frozen = open(mount, Want.of(FILE, 0, Use.FREEZE));
+        OpenChunk frozen = open(mount, ChunkLookup.of(FILE, 0, Use.FREEZE));
 
-        assertEquals(new WantAnswer(frozen), mount.known(FILE, 0, Use.FREEZE));
+        assertEquals(new LookupResult(frozen), mount.known(FILE, 0, Use.FREEZE));
     }
 
     @Test
@@ -172,8 +172,8 @@ class YieldTest {
         mount.yieldEpochs();
         OpenChunk copy = open(mount, CHANGE);
         var state = new ChunkState(origin.position(), null, ReadRound.ReadLease.NONE);
-        var reader = new CompletableFuture<WantAnswer>();
-        var writer = new CompletableFuture<WantAnswer>();
+        var reader = new CompletableFuture<LookupResult>();
+        var writer = new CompletableFuture<LookupResult>();
         assertNull(state.join(false, Use.READ, reader));
         assertNull(state.join(false, Use.CHANGE, writer));
 

@@ -16,8 +16,8 @@ import org.keelfs.layout.FragmentSwaps;
 import org.keelfs.layout.PackDraft;
 import org.keelfs.layout.PackDrafts;
 import org.keelfs.layout.PackRules;
-import org.keelfs.metadata.command.DiscardFragmentsCommand;
-import org.keelfs.metadata.command.DrawIdsCommand;
+import org.keelfs.metadata.transaction.DiscardFragmentsTransaction;
+import org.keelfs.metadata.transaction.DrawIdsTransaction;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.InodeId;
@@ -114,7 +114,7 @@ final class SimPacks {
     }
 
     private ChunkId newId() {
-        return new ChunkId(new DrawIdsCommand(1).apply(tables));
+        return new ChunkId(new DrawIdsTransaction(1).apply(tables));
     }
 
     private boolean succeeds(Runnable step) {
@@ -174,7 +174,7 @@ final class SimPacks {
 
     /** Drops those of the fragments that no pack has, and all other garbage. */
     private void discard(List<Fragment> fragments) {
-        var _ = new DiscardFragmentsCommand(fragments).apply(tables);
+        var _ = new DiscardFragmentsTransaction(fragments).apply(tables);
         metadata.collect();
     }
 

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.it.check.SnapshotReads;
 import org.keelfs.it.sim.SimSnapshotCounts.SnapshotCase;
 import org.keelfs.layout.ChunkAnswer;
-import org.keelfs.metadata.snapshot.CreateSnapshotCommand;
+import org.keelfs.metadata.snapshot.CreateSnapshotTransaction;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.SessionId;
 import org.keelfs.register.ChunkGrant;
@@ -153,7 +153,7 @@ final class SimSnapshots {
     private void record(Making attempt) {
         int number = rows.drawNumbers(SimMetadata.VOLUME, 1);
         var row = new SnapshotRow(SimMetadata.VOLUME, number, "", 0, false, false, new byte[0]);
-        living.add(new CreateSnapshotCommand(row).apply(metadata.tables));
+        living.add(new CreateSnapshotTransaction(row).apply(metadata.tables));
         reads.put(number, cluster.history.volumeSnapshot(number, attempt.askedAt));
         counts.count(SnapshotCase.MADE);
         cluster.trace("metadata makes snapshot %d", number);

@@ -439,8 +439,8 @@ final class ArchitectureTest {
         }
 
         @Test
-        void commandsKnowOnlyTheLog() {
-            usesSiblings("metadata", "command", "log");
+        void transactionsKnowOnlyTheLog() {
+            usesSiblings("metadata", "transaction", "log");
         }
 
         @Test

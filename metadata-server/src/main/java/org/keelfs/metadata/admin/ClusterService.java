@@ -7,9 +7,8 @@ import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
-import org.keelfs.metadata.command.CreateVolumeCommand;
 import org.keelfs.metadata.heal.Healer;
-import org.keelfs.metadata.heal.SetHealingCommand;
+import org.keelfs.metadata.heal.SetHealingTransaction;
 import org.keelfs.metadata.log.CallAnswers;
 import org.keelfs.metadata.log.MetadataGroup;
 import org.keelfs.metadata.log.MetadataLog;
@@ -20,6 +19,7 @@ import org.keelfs.metadata.people.PeopleLists;
 import org.keelfs.metadata.service.Wire;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.metadata.transaction.CreateVolumeTransaction;
 import org.keelfs.model.SessionId;
 import org.keelfs.report.Units;
 import org.keelfs.rpc.RpcException;
@@ -89,7 +89,8 @@ public final class ClusterService {
         this.sessions = sessions;
         this.configuredRate = configuredRate;
         healer.setRate(
-                context.log().read(tables -> SetHealingCommand.inEffect(tables, configuredRate)));
+                context.log()
+                        .read(tables -> SetHealingTransaction.inEffect(tables, configuredRate)));
     }
 
     /** Adds the calls that this service answers. */
@@ -223,7 +224,7 @@ public final class ClusterService {
             throw new RpcException(RpcStatus.REFUSED, "only an administrator makes volumes");
         }
         var command =
-                new CreateVolumeCommand(
+                new CreateVolumeTransaction(
                         volume.getName(),
                         volume.getChunkBytes(),
                         volume.getReplicas(),
@@ -251,7 +252,7 @@ public final class ClusterService {
     private void heal(RpcRequest rpc, HealRequest request) {
         CallAnswers.send(
                 rpc,
-                log.submitSynced(SetHealingCommand.of(request, configuredRate))
+                log.submitSynced(SetHealingTransaction.of(request, configuredRate))
                         .thenApplyAsync(
                                 rate -> {
                                     LOG.info(

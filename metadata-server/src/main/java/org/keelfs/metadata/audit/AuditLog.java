@@ -8,7 +8,7 @@ import org.keelfs.audit.AuditTexts;
 import org.keelfs.audit.CommandTrail;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
-import org.keelfs.metadata.audit.AuditCommand.Pending;
+import org.keelfs.metadata.audit.AuditTransaction.Pending;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.InodeId;
@@ -53,7 +53,7 @@ public final class AuditLog implements AuditSink, AutoCloseable {
         this.clock = clock;
         this.diskFull = diskFull;
         this.dueNs = clock.nanoTime() + INTERVAL_NS;
-        var _ = log.submit(new AuditCommand.Begin(limitBytes, nowMs())).join();
+        var _ = log.submit(new AuditTransaction.Begin(limitBytes, nowMs())).join();
     }
 
     long nowMs() {
@@ -106,7 +106,7 @@ public final class AuditLog implements AuditSink, AutoCloseable {
 
     private void write(String holder, List<Pending> events) {
         // The log reports its own failures, and each of them ends the term.
-        var _ = log.submit(new AuditCommand.Append(AuditStamp.now(holder, clock), events));
+        var _ = log.submit(new AuditTransaction.Append(AuditStamp.now(holder, clock), events));
     }
 
     /** Writes the waiting events when they are due. */

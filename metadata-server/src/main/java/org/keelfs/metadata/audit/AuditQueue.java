@@ -8,7 +8,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.audit.AuditChains;
 import org.keelfs.audit.AuditTexts;
-import org.keelfs.metadata.audit.AuditCommand.Pending;
+import org.keelfs.metadata.audit.AuditTransaction.Pending;
 import org.keelfs.wire.proto.AuditProto.AuditEvent;
 import org.keelfs.wire.proto.AuditProto.AuditSource;
 

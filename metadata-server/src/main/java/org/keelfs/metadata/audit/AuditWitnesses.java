@@ -96,7 +96,7 @@ public final class AuditWitnesses {
     private void note(String key, String action, String text) {
         if (recorded.add(key)) {
             var _ =
-                    log.submit(new AuditCommand.Gap(action, text, clock.wallNs() / 1_000_000))
+                    log.submit(new AuditTransaction.Gap(action, text, clock.wallNs() / 1_000_000))
                             .join();
         }
     }

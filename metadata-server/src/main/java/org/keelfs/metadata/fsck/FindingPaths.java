@@ -162,13 +162,13 @@ final class FindingPaths {
         }
         // The report cuts the beginning of a long text, so live files come last.
         return found.stream()
-                .sorted(Comparator.comparing(inode -> !inode.isOld()))
+                .sorted(Comparator.comparing(inode -> !inode.isInSnapshot()))
                 .map(this::of)
                 .collect(Collectors.joining(", "));
     }
 
     private String of(InodeId inode) {
-        if (inode.isOld() && tables.inode(inode) instanceof InodeRow old) {
+        if (inode.isInSnapshot() && tables.inode(inode) instanceof InodeRow old) {
             return new AuditPaths(tables, old.volume()).of(inode);
         }
         var path = new StringBuilder();

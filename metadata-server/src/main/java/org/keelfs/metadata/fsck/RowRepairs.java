@@ -7,8 +7,8 @@ import org.keelfs.base.Clock;
 import org.keelfs.lease.LeaseNeed;
 import org.keelfs.lease.LeaseState;
 import org.keelfs.metadata.lease.LeaseDriver;
-import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.Transaction;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.RowRepair;
@@ -31,7 +31,7 @@ public final class RowRepairs {
     private final LeaseDriver leases;
 
     /** One repair as a record of the log. Answers whether it was applied. */
-    private record RepairCommand(RowRepair repair) implements MetadataCommand<Boolean> {
+    private record RepairTransaction(RowRepair repair) implements Transaction<Boolean> {
         @Override
         public Boolean apply(Tables tables) {
             return repair.apply(tables);
@@ -77,7 +77,7 @@ public final class RowRepairs {
             boolean clear = touched.containsAll(log.read(repair::touched));
             var applied =
                     clear
-                            ? log.submitSynced(new RepairCommand(repair))
+                            ? log.submitSynced(new RepairTransaction(repair))
                             : CompletableFuture.completedFuture(false);
             var _ =
                     applied.whenCompleteAsync(

@@ -16,9 +16,9 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.layout.Epochs;
 import org.keelfs.layout.Fences;
-import org.keelfs.metadata.command.ChunkCommand;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.nodes.NodeTable;
+import org.keelfs.metadata.transaction.ChunkTransaction;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
 import org.keelfs.namespace.Restores;
@@ -83,7 +83,7 @@ public final class Garbage {
     /** The node has deleted these chunks. */
     public void onDropped(NodeId node, List<ChunkId> chunks) {
         if (!chunks.isEmpty()) {
-            submit(new DroppedCommand(node, chunks));
+            submit(new DroppedTransaction(node, chunks));
         }
     }
 
@@ -159,7 +159,7 @@ public final class Garbage {
                                 (fenced, failure) -> {
                                     fences.onRoundEnded(chunk.id());
                                     if (failure == null) {
-                                        submit(new ChunkCommand(fenced));
+                                        submit(new ChunkTransaction(fenced));
                                     } else {
                                         limited.say(
                                                 "fence",
@@ -219,7 +219,7 @@ public final class Garbage {
         return drop(tables, id, epochs.last());
     }
 
-    private void submit(org.keelfs.metadata.log.MetadataCommand<?> command) {
+    private void submit(org.keelfs.metadata.log.Transaction<?> command) {
         var _ =
                 log.submit(command)
                         .whenComplete(

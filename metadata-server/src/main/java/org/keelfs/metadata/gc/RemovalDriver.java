@@ -77,7 +77,7 @@ public final class RemovalDriver {
         SessionId session = endedSessions.peek();
         if (session != null) {
             job.step(
-                    new ReleaseSessionCommand(session),
+                    new ReleaseSessionTransaction(session),
                     isMoreLeft -> {
                         if (!isMoreLeft) {
                             endedSessions.remove();
@@ -90,12 +90,12 @@ public final class RemovalDriver {
 
     private void removeRows() {
         if (log.read(tables -> tables.usage().hasCarries())) {
-            job.step(new PassCarriesCommand(), _ -> {});
+            job.step(new PassCarriesTransaction(), _ -> {});
         } else if (log.read(tables -> tables.removalsAfter(after, 1)).isEmpty()) {
             after = START;
             idleTicks = IDLE_TICKS;
         } else {
-            job.step(new RemovalCommand(after, ROWS_MAX), ended -> after = ended);
+            job.step(new RemovalTransaction(after, ROWS_MAX), ended -> after = ended);
         }
     }
 }

@@ -16,7 +16,6 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.layout.Epochs;
-import org.keelfs.metadata.command.PutNodeCommand;
 import org.keelfs.metadata.layout.CapabilityIssuer;
 import org.keelfs.metadata.layout.Layouts;
 import org.keelfs.metadata.log.MetadataLog;
@@ -27,6 +26,7 @@ import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.nodes.ReplicaCensus;
 import org.keelfs.metadata.placement.FamilyMoves;
 import org.keelfs.metadata.placement.MoveChooser;
+import org.keelfs.metadata.transaction.PutNodeTransaction;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
@@ -355,7 +355,7 @@ public final class Healer {
                 LOG.info("{} is replaced and has no chunk left", NodeNames.in(nodes).of(id));
                 var row = node.row().removed();
                 nodes.update(row);
-                var _ = log.submit(new PutNodeCommand(row));
+                var _ = log.submit(new PutNodeTransaction(row));
             }
         }
     }

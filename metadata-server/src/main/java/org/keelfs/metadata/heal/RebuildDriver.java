@@ -9,13 +9,13 @@ import org.keelfs.base.FsException;
 import org.keelfs.layout.Epochs;
 import org.keelfs.layout.FragmentSwap;
 import org.keelfs.layout.FragmentSwaps;
-import org.keelfs.metadata.command.DiscardFragmentsCommand;
-import org.keelfs.metadata.command.DrawIdsCommand;
 import org.keelfs.metadata.layout.CapabilityIssuer;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeLinks;
 import org.keelfs.metadata.nodes.NodeNames;
 import org.keelfs.metadata.nodes.NodeTable;
+import org.keelfs.metadata.transaction.DiscardFragmentsTransaction;
+import org.keelfs.metadata.transaction.DrawIdsTransaction;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
 import org.keelfs.rpc.RpcClient;
@@ -64,7 +64,7 @@ final class RebuildDriver {
     /** Answers the bytes of the new fragment, when the swap is synced. */
     CompletableFuture<Long> rebuild(PackRow pack, int index, NodeId target, long bytesPerSecond) {
         return context.log()
-                .submitSynced(new DrawIdsCommand(1))
+                .submitSynced(new DrawIdsTransaction(1))
                 .thenComposeAsync(
                         id -> {
                             var fresh =
@@ -131,7 +131,8 @@ final class RebuildDriver {
                 Errno.EAGAIN,
                 "the new node is being drained");
         return context.log()
-                .submitSynced(new SwapFragmentCommand(swaps, swap, reply.getSha256().toByteArray()))
+                .submitSynced(
+                        new SwapFragmentTransaction(swaps, swap, reply.getSha256().toByteArray()))
                 .thenApply(_ -> reply.getBytes());
     }
 
@@ -141,7 +142,7 @@ final class RebuildDriver {
         if (swapped) {
             nodes.badFragments().remove(swap.old());
         } else {
-            var _ = context.log().submit(new DiscardFragmentsCommand(List.of(swap.fresh())));
+            var _ = context.log().submit(new DiscardFragmentsTransaction(List.of(swap.fresh())));
         }
     }
 }

@@ -13,13 +13,13 @@ import java.util.stream.Collectors;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.metadata.command.RevokeCommand;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.log.CallAnswers;
 import org.keelfs.metadata.log.MetadataGroup;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.session.Sessions;
+import org.keelfs.metadata.transaction.RevokeTransaction;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
@@ -182,7 +182,8 @@ public final class CertificateService {
         if (request.hasRights()) {
             var _ = JoinService.rightsOf(request);
         }
-        var command = InviteCommand.of(request, rpc.peer().identity(), clock.wallNs() / 1_000_000);
+        var command =
+                InviteTransaction.of(request, rpc.peer().identity(), clock.wallNs() / 1_000_000);
         var invited =
                 log.submitSynced(command)
                         .thenApplyAsync(_ -> reply.addAllMembers(open).build(), executor);
@@ -221,7 +222,7 @@ public final class CertificateService {
     }
 
     /** The revocation that an administrator asks for. Throws when it is refused. */
-    private RevokeCommand revocation(
+    private RevokeTransaction revocation(
             RevokeRequest request, String caller, KnownCertificates known) {
         String name = request.getName();
         boolean usable =
@@ -258,7 +259,7 @@ public final class CertificateService {
         // The issuer's clock may have been ahead. A certificate that is valid now is covered.
         long nowMs = clock.wallNs() / 1_000_000;
         long latestMs = nowMs + PeerIdentity.BACKDATED.toMillis();
-        return new RevokeCommand(name, Math.clamp(last.getIssuedMs(), nowMs, latestMs));
+        return new RevokeTransaction(name, Math.clamp(last.getIssuedMs(), nowMs, latestMs));
     }
 
     private void revoke(RpcRequest rpc, RevokeRequest request) {

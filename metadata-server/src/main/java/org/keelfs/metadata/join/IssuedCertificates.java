@@ -18,9 +18,9 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
-import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.log.Transaction;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.schema.CertificateRow;
@@ -60,7 +60,7 @@ public final class IssuedCertificates {
 
     /** Records certificates of this cluster. They are committed on return. */
     void record(List<X509Certificate> certificates) throws IOException {
-        commit(new RecordCommand(rowsOf(certificates)));
+        commit(new RecordTransaction(rowsOf(certificates)));
     }
 
     /**
@@ -111,7 +111,7 @@ public final class IssuedCertificates {
     }
 
     /** Returns the answer when the command is committed. */
-    <T> T commit(MetadataCommand<T> command) {
+    <T> T commit(Transaction<T> command) {
         return await(
                 CompletableFuture.completedFuture(command)
                         .thenComposeAsync(context.log()::submitSynced, context.executor()));

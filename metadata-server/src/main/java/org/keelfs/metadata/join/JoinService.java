@@ -16,7 +16,7 @@ import org.keelfs.base.Clock;
 import org.keelfs.base.FsException;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.metadata.people.Accounts;
-import org.keelfs.metadata.people.ChangePeopleCommand;
+import org.keelfs.metadata.people.ChangePeopleTransaction;
 import org.keelfs.model.SessionRights;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.schema.HostRow;
@@ -131,7 +131,7 @@ public final class JoinService {
                         requestHash,
                         reply.toByteArray());
         var command =
-                new AdmitCommand(
+                new AdmitTransaction(
                         used,
                         IssuedCertificates.rowsOf(batch.fresh),
                         IssuedCertificates.rowsOf(batch.renewed),
@@ -203,7 +203,7 @@ public final class JoinService {
     /** The rights of an invited client. EINVAL unless they are usable. */
     static SessionRights rightsOf(InviteRequest invitation) {
         SessionRights rights = RightsCodec.decode(invitation.getRights());
-        return ChangePeopleCommand.hostRights(rights.role(), rights.uids(), rights.gids());
+        return ChangePeopleTransaction.hostRights(rights.role(), rights.uids(), rights.gids());
     }
 
     /** The certificates of one host. */

@@ -9,7 +9,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.metadata.audit.AuditSink;
 import org.keelfs.metadata.people.Accounts;
-import org.keelfs.metadata.people.LoginCommand;
+import org.keelfs.metadata.people.LoginTransaction;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.schema.LoginRow;
 import org.keelfs.security.pki.CertificateAuthority;
@@ -51,7 +51,7 @@ public final class LoginService {
             if (!issued.read(_ -> ready.getAsBoolean())) {
                 return JoinReply.newBuilder().setRetry(true).build();
             }
-            LoginCommand.LoggedIn user = commit(request, checkedHash(request, from));
+            LoginTransaction.LoggedIn user = commit(request, checkedHash(request, from));
             Runnable record =
                     () -> audit.onEvent(who, "login", purpose(request) + " from " + from, null);
             if (!request.getLogin().getNewProof().isEmpty()) {
@@ -114,15 +114,17 @@ public final class LoginService {
         return proof.size() == PROOF_BYTES && MessageDigest.isEqual(Accounts.hashOf(proof), hash);
     }
 
-    private LoginCommand.LoggedIn commit(JoinRequest request, byte[] checked) throws IOException {
+    private LoginTransaction.LoggedIn commit(JoinRequest request, byte[] checked)
+            throws IOException {
         int newProofBytes = request.getLogin().getNewProof().size();
         if (newProofBytes != 0 && newProofBytes != PROOF_BYTES) {
             throw new IOException("a proof has " + PROOF_BYTES + " bytes");
         }
-        return issued.commit(new LoginCommand(request.getLogin(), checked, nowMs()));
+        return issued.commit(new LoginTransaction(request.getLogin(), checked, nowMs()));
     }
 
-    private JoinReply admit(JoinRequest request, LoginCommand.LoggedIn user) throws IOException {
+    private JoinReply admit(JoinRequest request, LoginTransaction.LoggedIn user)
+            throws IOException {
         CertificateAuthority authority = issued.authorityOrThrow();
         var reply =
                 JoinReply.newBuilder()

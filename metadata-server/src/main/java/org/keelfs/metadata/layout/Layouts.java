@@ -23,12 +23,12 @@ import org.keelfs.layout.LayoutRules;
 import org.keelfs.layout.LayoutTable;
 import org.keelfs.lease.LeaseState;
 import org.keelfs.lease.LeaseTable;
-import org.keelfs.metadata.command.ChunkCommand;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeLinks;
 import org.keelfs.metadata.nodes.NodeTable;
+import org.keelfs.metadata.transaction.ChunkTransaction;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
@@ -204,7 +204,7 @@ public final class Layouts {
     private Layout search(Asker asker, LayoutWant want, int wants) {
         InodeId inode = new InodeId(want.getInode());
         Errno refused = ChunkSearch.refusal(want, wants, leases.held(asker.session(), inode));
-        if (inode.isOld() && log.read(tables -> tables.inode(inode)) == null) {
+        if (inode.isInSnapshot() && log.read(tables -> tables.inode(inode)) == null) {
             refused = Errno.ESTALE;
         }
         if (refused == null && !allows(asker.rights(), inode, SessionPermissions.Use.READ)) {
@@ -286,7 +286,7 @@ public final class Layouts {
      */
     private void record(Work work) {
         var _ =
-                log.submitSynced(new ChunkCommand(work.changes()))
+                log.submitSynced(new ChunkTransaction(work.changes()))
                         .whenCompleteAsync(
                                 (rows, failure) -> {
                                     if (failure == null) {
@@ -350,7 +350,7 @@ public final class Layouts {
                 .thenComposeAsync(
                         _ ->
                                 log.submit(
-                                        new ChunkCommand(
+                                        new ChunkTransaction(
                                                 new ChunkChange.Open(row.id(), row.epoch()))),
                         executor)
                 .handleAsync(
@@ -494,7 +494,7 @@ public final class Layouts {
             return CompletableFuture.completedFuture(
                     row != null && row.epoch() == epoch && row.opened());
         }
-        return log.submit(new ChunkCommand(new ChunkChange.Open(chunk, epoch)))
+        return log.submit(new ChunkTransaction(new ChunkChange.Open(chunk, epoch)))
                 .thenApplyAsync(
                         done -> {
                             table.onSealed(chunk, epoch);
@@ -527,7 +527,7 @@ public final class Layouts {
 
     /** Fails with EAGAIN when the change came too late. */
     private CompletableFuture<ChunkRow> synced(ChunkChange... changes) {
-        return log.submitSynced(new ChunkCommand(List.of(changes)))
+        return log.submitSynced(new ChunkTransaction(List.of(changes)))
                 .thenApply(
                         rows ->
                                 rows.getLast()
@@ -572,7 +572,7 @@ public final class Layouts {
             // The log applies it at once, on this thread. A later task would come too late for
             // a limited reader that asks in between.
             var _ =
-                    log.submit(new ChunkCommand(changes))
+                    log.submit(new ChunkTransaction(changes))
                             .thenAccept(done -> onHandedOver(given, done.result()));
         }
     }

@@ -92,7 +92,7 @@ public final class LocalLog implements MetadataLog {
     }
 
     @Override
-    public <T> CompletableFuture<Submitted<T>> submit(MetadataCommand<T> command) {
+    public <T> CompletableFuture<Submitted<T>> submit(Transaction<T> command) {
         applying.lock();
         try {
             return CompletableFuture.completedFuture(apply(command));
@@ -113,7 +113,7 @@ public final class LocalLog implements MetadataLog {
         }
     }
 
-    private <T> Submitted<T> apply(MetadataCommand<T> command) {
+    private <T> Submitted<T> apply(Transaction<T> command) {
         enter();
         try {
             T result = store.change(command::apply);

@@ -16,10 +16,10 @@ public interface MetadataLog extends AutoCloseable {
      * Applies the command at its place in the log. The future completes on the applying thread when
      * the log has the command, not yet synced. A refused command completes it with an FsException.
      */
-    <T> CompletableFuture<Submitted<T>> submit(MetadataCommand<T> command);
+    <T> CompletableFuture<Submitted<T>> submit(Transaction<T> command);
 
     /** As {@link #submit}, but completes only when the command survives a power cut. */
-    default <T> CompletableFuture<T> submitSynced(MetadataCommand<T> command) {
+    default <T> CompletableFuture<T> submitSynced(Transaction<T> command) {
         return submit(command)
                 .thenCompose(done -> sync(done.position()).thenApply(_ -> done.result()));
     }

@@ -31,7 +31,7 @@ public final class SteppedJob {
      *
      * @param onDone gets the result on the executor, unless the step fails
      */
-    public <T> void step(MetadataCommand<T> step, Consumer<T> onDone) {
+    public <T> void step(Transaction<T> step, Consumer<T> onDone) {
         isStepping = true;
         var _ =
                 log.submit(step)

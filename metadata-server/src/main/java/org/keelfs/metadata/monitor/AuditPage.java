@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionException;
 import org.keelfs.audit.AuditLine;
-import org.keelfs.port.WebCall;
+import org.keelfs.port.HttpCall;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.wire.proto.AuditProto.AuditReadReply;
 import org.keelfs.wire.proto.AuditProto.AuditReadRequest;
@@ -18,7 +18,7 @@ record AuditPage(OwnCalls calls, ObjectMapper json) {
     /** Calls for one answer. The page asks on with the cursor. */
     private static final int CALLS_MAX = 50;
 
-    void answer(WebCall call) throws IOException {
+    void answer(HttpCall call) throws IOException {
         try {
             AuditReadRequest.Builder request = request(call.query());
             AuditReadReply reply;

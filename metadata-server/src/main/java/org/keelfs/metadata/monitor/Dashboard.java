@@ -16,8 +16,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Printable;
 import org.keelfs.metadata.monitor.Monitor.Look;
+import org.keelfs.port.HttpCall;
 import org.keelfs.port.OpenPort;
-import org.keelfs.port.WebCall;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.PackReport;
 import org.keelfs.report.QuotaReport;
@@ -94,7 +94,7 @@ public final class Dashboard {
 
     // ---- access ----
 
-    void serve(OpenPort.Visit visit, WebCall call) throws IOException {
+    void serve(OpenPort.Visit visit, HttpCall call) throws IOException {
         switch (call.path()) {
             case "/login" -> login(call);
             case "/metrics" -> metrics(call);
@@ -110,7 +110,7 @@ public final class Dashboard {
         }
     }
 
-    private void guarded(OpenPort.Visit visit, WebCall call) throws IOException {
+    private void guarded(OpenPort.Visit visit, HttpCall call) throws IOException {
         String method = call.path().endsWith("action") ? "POST" : "GET";
         if (user(call) == null) {
             call.answer(401, "text/plain", "Log in with: keelfs dashboard\n");
@@ -139,7 +139,7 @@ public final class Dashboard {
         }
     }
 
-    private @Nullable String user(WebCall call) {
+    private @Nullable String user(HttpCall call) {
         return Stream.of(call.header("Cookie").split(";"))
                 .map(String::strip)
                 .filter(cookie -> cookie.startsWith(COOKIE + "="))
@@ -150,7 +150,7 @@ public final class Dashboard {
     }
 
     /** Turns the token of a link into a cookie. */
-    private void login(WebCall call) throws IOException {
+    private void login(HttpCall call) throws IOException {
         String query = call.query();
         String cookie =
                 query.startsWith("token=")
@@ -175,7 +175,7 @@ public final class Dashboard {
 
     // ---- pages ----
 
-    private void file(WebCall call) throws IOException {
+    private void file(HttpCall call) throws IOException {
         String path = call.path().replaceFirst("^/", "");
         String name = path.isEmpty() ? "index.html" : path;
         String type = TYPES.get(name.substring(name.lastIndexOf('.') + 1));
@@ -188,14 +188,14 @@ public final class Dashboard {
         }
     }
 
-    private void history(WebCall call) throws IOException {
+    private void history(HttpCall call) throws IOException {
         byte[] body =
                 json.writeValueAsBytes(
                         Map.of("samples", monitor.samples(), "space", monitor.spaceHistory()));
         call.answer(200, "application/json", body);
     }
 
-    private void usage(WebCall call) throws IOException {
+    private void usage(HttpCall call) throws IOException {
         Function<ListQuotasRequest, ListQuotasReply> server =
                 request -> calls.call(RpcMethod.LIST_QUOTAS, request, ListQuotasReply.class);
         List<QuotaReport> largest =
@@ -248,7 +248,7 @@ public final class Dashboard {
     }
 
     /** Server-sent events (HTML standard, 9.2): the whole view after each look. */
-    private void events(WebCall call) throws IOException {
+    private void events(HttpCall call) throws IOException {
         try {
             OutputStream body = call.begin(200, "text/event-stream");
             body.flush();
@@ -268,7 +268,7 @@ public final class Dashboard {
 
     // ---- actions ----
 
-    private void action(WebCall call) throws IOException {
+    private void action(HttpCall call) throws IOException {
 
         JsonNode wish = json.readTree(call.body());
         String what = wish.path("do").asText();
@@ -282,7 +282,7 @@ public final class Dashboard {
         }
     }
 
-    private void onDone(WebCall call, String order) {
+    private void onDone(HttpCall call, String order) {
         String done = Printable.of("%s: %s".formatted(user(call), order).strip());
         LOG.info("Dashboard, {}", done);
         monitor.lookSoon(done);
@@ -330,7 +330,7 @@ public final class Dashboard {
 
     // ---- metrics ----
 
-    private void metrics(WebCall call) throws IOException {
+    private void metrics(HttpCall call) throws IOException {
         String given = call.header("Authorization");
         if (!given.startsWith(BEARER) || !metricsTokens.isGood(given.substring(BEARER.length()))) {
             call.addHeader("WWW-Authenticate", "Bearer");

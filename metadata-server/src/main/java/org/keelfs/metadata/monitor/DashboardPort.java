@@ -11,8 +11,8 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Endpoints;
 import org.keelfs.metrics.Meters;
 import org.keelfs.metrics.Metric;
+import org.keelfs.port.HttpCall;
 import org.keelfs.port.OpenPort;
-import org.keelfs.port.WebCall;
 import org.keelfs.security.tls.PresentCertificate;
 import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
@@ -68,7 +68,7 @@ public final class DashboardPort implements AutoCloseable {
 
     private void serve(OpenPort.Visit visit) throws IOException {
         var socket = (SSLSocket) tls.createSocket(visit.socket(), null, true);
-        var call = new WebCall(socket);
+        var call = new HttpCall(socket);
         call.addHeader("Cache-Control", "no-store");
         call.addHeader("Content-Security-Policy", "default-src 'self'; frame-ancestors 'none'");
         call.addHeader("X-Content-Type-Options", "nosniff");
@@ -87,7 +87,7 @@ public final class DashboardPort implements AutoCloseable {
     }
 
     /** The path is dropped: the logins of this server are not those of the leader. */
-    private void redirect(WebCall call) throws IOException {
+    private void redirect(HttpCall call) throws IOException {
         FindLeaderReply view = group.get();
         for (MetadataMember member : view.getMembersList()) {
             if (member.getName().equals(view.getLeader())

@@ -5,8 +5,8 @@ import java.util.List;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import org.keelfs.audit.AuditChains;
-import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.Transaction;
 import org.keelfs.report.Concern;
 import org.keelfs.schema.MonitorTables.SentAlert;
 import org.keelfs.schema.MonitorTables.SpacePoint;
@@ -26,7 +26,7 @@ public final class MonitorRows {
         this.log = log;
     }
 
-    private record PutMetricsKey(String key) implements MetadataCommand<Boolean> {
+    private record PutMetricsKey(String key) implements Transaction<Boolean> {
         @Override
         public Boolean apply(Tables tables) {
             tables.monitor().putMetricsKey(key);
@@ -34,7 +34,7 @@ public final class MonitorRows {
         }
     }
 
-    private record PutSentAlerts(List<SentAlert> alerts) implements MetadataCommand<Boolean> {
+    private record PutSentAlerts(List<SentAlert> alerts) implements Transaction<Boolean> {
         @Override
         public Boolean apply(Tables tables) {
             tables.monitor().putSentAlerts(alerts);
@@ -43,7 +43,7 @@ public final class MonitorRows {
     }
 
     private record AddSpacePoint(SpacePoint point, List<SpacePoint> dropped)
-            implements MetadataCommand<Boolean> {
+            implements Transaction<Boolean> {
         @Override
         public Boolean apply(Tables tables) {
             dropped.forEach(tables.monitor()::deleteSpacePoint);
@@ -79,7 +79,7 @@ public final class MonitorRows {
         commit(new AddSpacePoint(point, dropped));
     }
 
-    private void commit(MetadataCommand<Boolean> command) {
+    private void commit(Transaction<Boolean> command) {
         var _ =
                 OwnCalls.await(
                         log.submitSynced(command).orTimeout(COMMIT_SECONDS, TimeUnit.SECONDS));

@@ -15,7 +15,7 @@ import org.keelfs.crypto.LoginSecret;
 import org.keelfs.crypto.OneTimeSecret;
 import org.keelfs.join.LoginToken;
 import org.keelfs.model.VolumeRole;
-import org.keelfs.port.WebCall;
+import org.keelfs.port.HttpCall;
 import org.keelfs.report.CertificateReport;
 import org.keelfs.report.PeopleReport;
 import org.keelfs.rpc.RpcMethod;
@@ -63,7 +63,7 @@ final class PeoplePage {
         this.calls = calls;
     }
 
-    void list(WebCall call) throws IOException {
+    void list(HttpCall call) throws IOException {
         var report =
                 new PeopleReport(
                         request ->
@@ -88,7 +88,7 @@ final class PeoplePage {
     /**
      * @param onDone gets the order in words
      */
-    void act(WebCall call, Consumer<String> onDone) throws IOException {
+    void act(HttpCall call, Consumer<String> onDone) throws IOException {
         var token = OneTimeSecret.random();
         try {
             ChangePeopleRequest request = requestOf(json.readTree(call.body()), token);

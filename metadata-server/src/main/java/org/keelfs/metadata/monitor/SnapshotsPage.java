@@ -5,7 +5,7 @@ import java.io.IOException;
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
-import org.keelfs.port.WebCall;
+import org.keelfs.port.HttpCall;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsReply;
 import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsRequest;
@@ -24,7 +24,7 @@ record SnapshotsPage(OwnCalls calls, ObjectMapper json) {
             String name, long created, boolean scheduled, boolean deleting, long heldBytes) {}
 
     /** The query is the name of a volume. Without a query the answer has all volumes. */
-    void answer(WebCall call) throws IOException {
+    void answer(HttpCall call) throws IOException {
         String volume = URLDecoder.decode(call.query(), StandardCharsets.UTF_8);
         ListSnapshotsReply reply =
                 calls.call(

@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.port.WebCall;
+import org.keelfs.port.HttpCall;
 import org.keelfs.report.PackReport;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.wire.proto.MetadataProto.DeviceStatus;
@@ -95,7 +95,7 @@ record VolumePages(OwnCalls calls, ObjectMapper json) {
      */
     record OfVolume<T>(String volume, boolean encrypted, T details) {}
 
-    void devices(WebCall call) throws IOException {
+    void devices(HttpCall call) throws IOException {
         call.answer(
                 200, "application/json", json.writeValueAsBytes(ofEachVolume(VolumeDevices::of)));
     }
@@ -103,7 +103,7 @@ record VolumePages(OwnCalls calls, ObjectMapper json) {
     /**
      * @param totals of the cluster
      */
-    void packs(WebCall call, PackReport totals) throws IOException {
+    void packs(HttpCall call, PackReport totals) throws IOException {
         call.answer(
                 200,
                 "application/json",

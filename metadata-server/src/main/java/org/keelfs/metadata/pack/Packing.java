@@ -19,14 +19,14 @@ import org.keelfs.layout.PackDrafts;
 import org.keelfs.layout.PackRules;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.lease.LeaseTable;
-import org.keelfs.metadata.command.DiscardFragmentsCommand;
-import org.keelfs.metadata.command.DrawIdsCommand;
 import org.keelfs.metadata.layout.CapabilityIssuer;
 import org.keelfs.metadata.layout.Layouts;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.placement.FragmentPlacement;
+import org.keelfs.metadata.transaction.DiscardFragmentsTransaction;
+import org.keelfs.metadata.transaction.DrawIdsTransaction;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.ErasureCode;
@@ -167,7 +167,7 @@ public final class Packing {
         }
         List<NodeId> chosen = place(form.code(), epochs.draw());
         nodes.notePlaced(new ReplicaSet(chosen));
-        return log.submitSynced(new DrawIdsCommand(1 + chosen.size()))
+        return log.submitSynced(new DrawIdsTransaction(1 + chosen.size()))
                 .thenApplyAsync(
                         id -> {
                             long epoch = epochs.draw();
@@ -278,7 +278,7 @@ public final class Packing {
                 "a node of the pack is being drained");
         drafts.onCommitting(draft);
         CompletableFuture<Long> commit =
-                log.submitSynced(new CommitPackCommand(rules, draft, hashes));
+                log.submitSynced(new CommitPackTransaction(rules, draft, hashes));
         commits.put(key, commit);
         return commit.whenCompleteAsync(
                 (_, failure) -> {
@@ -308,7 +308,7 @@ public final class Packing {
         List<Fragment> fragments =
                 ended.stream().flatMap(draft -> draft.newFragments().stream()).toList();
         if (!fragments.isEmpty()) {
-            var _ = log.submit(new DiscardFragmentsCommand(fragments));
+            var _ = log.submit(new DiscardFragmentsTransaction(fragments));
         }
     }
 }

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.join.LoginToken;
-import org.keelfs.metadata.command.RevokeCommand;
+import org.keelfs.metadata.transaction.RevokeTransaction;
 import org.keelfs.model.SessionRights;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.schema.CertificateRow;
@@ -29,7 +29,8 @@ import org.keelfs.wire.proto.PeopleProto.FirstToken;
 import org.keelfs.wire.proto.PeopleProto.KeySlot;
 
 /**
- * The steps of one {@link ChangePeopleCommand}. Each throws an {@link FsException} to refuse it.
+ * The steps of one {@link ChangePeopleTransaction}. Each throws an {@link FsException} to refuse
+ * it.
  */
 final class PeopleEdit {
     /**
@@ -118,7 +119,7 @@ final class PeopleEdit {
     private long revoke(PersonRow person) {
         LoginRow login = Objects.requireNonNull(rows.login(name));
         long untilMs = Math.max(nowMs, Math.max(person.enabledMs(), login.issuedMs()));
-        var _ = new RevokeCommand(PeerIdentity.nameOfPerson(name), untilMs).apply(tables);
+        var _ = new RevokeTransaction(PeerIdentity.nameOfPerson(name), untilMs).apply(tables);
         return untilMs;
     }
 
@@ -290,7 +291,7 @@ final class PeopleEdit {
                 new HostRow(
                         name,
                         account,
-                        ChangePeopleCommand.hostRights(
+                        ChangePeopleTransaction.hostRights(
                                 role(),
                                 RightsCodec.decode(request.getUidsList()),
                                 RightsCodec.decode(request.getGidsList()))));

@@ -156,7 +156,7 @@ public final class PeopleService {
                 .thenComposeAsync(
                         _ ->
                                 log.submitSynced(
-                                        new ChangePeopleCommand(
+                                        new ChangePeopleTransaction(
                                                 request, accountFor(request), nowMs())),
                         executor)
                 .thenApplyAsync(_ -> reply.setEndedSessions(onChanged(request)).build(), executor);
@@ -196,7 +196,7 @@ public final class PeopleService {
     private CompletableFuture<ChangeKeysReply> changeKeys(
             RpcRequest rpc, ChangeKeysRequest request) {
         var command =
-                new ChangeKeysCommand(
+                new ChangeKeysTransaction(
                         rpc.peer().identity(),
                         request,
                         new SecureRandom().nextLong(),

@@ -55,11 +55,11 @@ public record QuotaService(
     public void addTo(RpcRoutes routes) {
         routes.add(Rpcs.ROOM, this::room);
         CallAnswers.route(routes, Rpcs.SET_QUOTA, this::set);
-        var turns = new QuotaTurns();
+        var turns = new QuotaLock();
         routes.add(Rpcs.QUOTA_TURN, (rpc, request) -> turn(rpc, request, turns));
     }
 
-    private void turn(RpcRequest rpc, QuotaTurnRequest request, QuotaTurns turns) {
+    private void turn(RpcRequest rpc, QuotaTurnRequest request, QuotaLock turns) {
         Session session = sessionService.require(rpc, request.getSession());
         // A reader adds nothing, and must not hold up the writers.
         boolean granted =
@@ -131,7 +131,7 @@ public record QuotaService(
      * accepted before they heard of it.
      */
     private CompletableFuture<SetQuotaReply> set(RpcRequest rpc, SetQuotaRequest request) {
-        var command = new SetQuotaCommand(request);
+        var command = new SetQuotaTransaction(request);
         return context.log()
                 .submitSynced(command)
                 .thenComposeAsync(this::tellMounts, context.executor())

@@ -15,9 +15,9 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FsException;
 import org.keelfs.base.ThrottledLog;
-import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.Submitted;
+import org.keelfs.metadata.log.Transaction;
 import org.keelfs.metadata.store.RocksStore;
 import org.keelfs.metadata.store.StoreException;
 import org.keelfs.replication.Proposer;
@@ -107,7 +107,7 @@ public final class RatisLog implements MetadataLog {
     }
 
     @Override
-    public <T> CompletableFuture<Submitted<T>> submit(MetadataCommand<T> command) {
+    public <T> CompletableFuture<Submitted<T>> submit(Transaction<T> command) {
         lock.lock();
         try {
             awaitRoom();

@@ -44,7 +44,7 @@ public final class BackupService implements AutoCloseable {
     private static final long IDLE_NS = TimeUnit.MINUTES.toNanos(2);
 
     /** A waiting thread notices the end of its connection after this time. */
-    private static final long LOOK_MS = 200;
+    private static final long POLL_INTERVAL_MS = 200;
 
     /** Writes the files of a backup that are no part of the database. */
     @FunctionalInterface
@@ -185,7 +185,7 @@ public final class BackupService implements AutoCloseable {
             long beganNs = System.nanoTime();
             try {
                 while (!abandoned && System.nanoTime() - beganNs < IDLE_NS) {
-                    RpcRequest rpc = calls.poll(LOOK_MS, TimeUnit.MILLISECONDS);
+                    RpcRequest rpc = calls.poll(POLL_INTERVAL_MS, TimeUnit.MILLISECONDS);
                     if (rpc != null) {
                         return rpc;
                     }

@@ -16,8 +16,8 @@ import org.keelfs.base.Plural;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.layout.Epochs;
 import org.keelfs.metadata.audit.AuditWitnesses;
-import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.Transaction;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.model.NodeId;
 import org.keelfs.schema.Counter;
@@ -125,7 +125,7 @@ public final class LogMarks {
     /** A mark for this store. Completes when the log is durable up to here. */
     public CompletableFuture<LogMark> markFor(NodeRow store) {
         if (log.appliedPosition() != markedAt) {
-            last = log.submitSynced(new MarkCommand(start, log.appliedPosition()));
+            last = log.submitSynced(new MarkTransaction(start, log.appliedPosition()));
             markedAt = log.appliedPosition();
         }
         var identity = ByteString.copyFrom(store.storeIdentity());
@@ -177,7 +177,7 @@ public final class LogMarks {
             return null;
         }
         expectedNodes = Math.max(expectedNodes, mark.getNodes());
-        if (!log.read(tables -> JumpCommand.isKnown(tables, mark))) {
+        if (!log.read(tables -> JumpTransaction.isKnown(tables, mark))) {
             witnesses.onLaterMark(mark, certificate);
             onUnknown(mark, certificate);
         } else if (log.read(tables -> tables.markedPosition(mark.getStart())) != Long.MAX_VALUE) {
@@ -200,7 +200,7 @@ public final class LogMarks {
 
     private void onUnknown(LogMark mark, String witness) {
         // A restore needs a restart. So one jump is enough for a start, if it went far enough.
-        if (jumped && log.read(tables -> JumpCommand.isFarBelow(tables, mark))) {
+        if (jumped && log.read(tables -> JumpTransaction.isFarBelow(tables, mark))) {
             apply(new RestoreStep.Cover(mark.getStart()));
             return;
         }
@@ -210,7 +210,7 @@ public final class LogMarks {
                 witness);
         // First, so that a synced jump implies it. The mounts have cached what is lost.
         endSessions.run();
-        apply(new JumpCommand(mark));
+        apply(new JumpTransaction(mark));
         epochs.skipRange();
         jumped = true;
     }
@@ -250,7 +250,7 @@ public final class LogMarks {
         return log.submit(new RestoreStep.Revoke(lost)).join().result();
     }
 
-    private void apply(MetadataCommand<Boolean> command) {
+    private void apply(Transaction<Boolean> command) {
         var _ = log.submit(command).join();
     }
 }

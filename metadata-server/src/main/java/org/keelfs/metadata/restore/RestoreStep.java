@@ -2,13 +2,13 @@ package org.keelfs.metadata.restore;
 
 import java.util.List;
 import org.keelfs.layout.ChunkChange;
-import org.keelfs.metadata.log.MetadataCommand;
+import org.keelfs.metadata.log.Transaction;
 import org.keelfs.schema.Counter;
 import org.keelfs.schema.RevocationRow;
 import org.keelfs.schema.Tables;
 
 /** The small commands around a restore. Each answers whether it has changed something. */
-public sealed interface RestoreStep extends MetadataCommand<Boolean> {
+public sealed interface RestoreStep extends Transaction<Boolean> {
     /**
      * Skips chunk ids at each start. No mark tells of those that were drawn after the last
      * heartbeat.

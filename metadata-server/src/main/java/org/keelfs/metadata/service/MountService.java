@@ -9,12 +9,12 @@ import java.util.function.ToLongFunction;
 import org.keelfs.access.SessionPermissions.Use;
 import org.keelfs.base.Errno;
 import org.keelfs.layout.ChunkChange;
-import org.keelfs.metadata.command.ChunkCommand;
 import org.keelfs.metadata.layout.Layouts;
 import org.keelfs.metadata.lock.LockDriver;
 import org.keelfs.metadata.log.CallAnswers;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.metadata.transaction.ChunkTransaction;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.namespace.NamespaceReads;
@@ -152,7 +152,7 @@ public record MountService(
         }
         return changes.isEmpty()
                 ? CompletableFuture.completedFuture(changes)
-                : log.submitSynced(new ChunkCommand(changes));
+                : log.submitSynced(new ChunkTransaction(changes));
     }
 
     private void layout(RpcRequest rpc, Session session, LayoutRequest request) {

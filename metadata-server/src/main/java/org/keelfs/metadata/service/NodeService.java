@@ -13,7 +13,6 @@ import org.keelfs.base.Endpoints;
 import org.keelfs.base.Plural;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.layout.Epochs;
-import org.keelfs.metadata.command.PutNodeCommand;
 import org.keelfs.metadata.gc.Garbage;
 import org.keelfs.metadata.heal.Healer;
 import org.keelfs.metadata.layout.CapabilityIssuer;
@@ -25,6 +24,7 @@ import org.keelfs.metadata.nodes.NodeNames;
 import org.keelfs.metadata.nodes.NodeReport;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.restore.LogMarks;
+import org.keelfs.metadata.transaction.PutNodeTransaction;
 import org.keelfs.metrics.Latencies;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
@@ -166,7 +166,7 @@ public final class NodeService {
     }
 
     private CompletableFuture<NodeRow> record(NodeRow row) {
-        return log.submitSynced(new PutNodeCommand(row));
+        return log.submitSynced(new PutNodeTransaction(row));
     }
 
     private void log(NodeRow row, boolean lost) {
@@ -228,7 +228,7 @@ public final class NodeService {
         if (request.getLogEnd() > row.logEnd()) {
             var longer = known.row().withLogEnd(request.getLogEnd());
             nodes.update(longer);
-            var _ = log.submit(new PutNodeCommand(longer));
+            var _ = log.submit(new PutNodeTransaction(longer));
         }
         if (request.getDamagedCount() > 0) {
             limited.say(

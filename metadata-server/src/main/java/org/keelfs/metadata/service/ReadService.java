@@ -459,7 +459,7 @@ public final class ReadService {
             Tables tables, Session session, ReadDirectoryRequest request, EntryRow entry) {
         boolean write =
                 request.getWrite()
-                        && !entry.inode().isOld()
+                        && !entry.inode().isInSnapshot()
                         && entry.type() != FileType.DIRECTORY
                         && allows(tables, session, entry.inode(), Use.WRITE);
         return write ? LeaseNeed.write(entry.inode()) : LeaseNeed.read(entry.inode());

@@ -10,13 +10,13 @@ import org.keelfs.lease.LeaseNeed;
 import org.keelfs.lease.LeaseState;
 import org.keelfs.lease.LeaseTable;
 import org.keelfs.lease.LeaseVerdict;
-import org.keelfs.metadata.command.StampCommand;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.lock.LockDriver;
 import org.keelfs.metadata.log.CallAnswers;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.metadata.transaction.StampTransaction;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.EarlyChunks;
@@ -88,7 +88,7 @@ public final class ResumeService {
         List<InodeId> inodes =
                 request.getInodesList().stream()
                         .map(InodeId::new)
-                        .filter(id -> !id.isOld())
+                        .filter(id -> !id.isInSnapshot())
                         .toList();
         return List.copyOf(gate.allowed(session, inodes, Use.WRITE));
     }
@@ -200,11 +200,11 @@ public final class ResumeService {
      */
     boolean isStampedElse(RpcRequest rpc, InodeId inode, Runnable again) {
         long stamp = log.read(tables -> tables.counter(Counter.SUSPENDED_AT));
-        if (inode.isOld() || durableStamps.getOrDefault(inode, 0L) >= stamp) {
+        if (inode.isInSnapshot() || durableStamps.getOrDefault(inode, 0L) >= stamp) {
             return true;
         }
         var _ =
-                log.submit(new StampCommand(inode))
+                log.submit(new StampTransaction(inode))
                         .thenCompose(_ -> log.syncRead())
                         .thenRunAsync(
                                 () -> {

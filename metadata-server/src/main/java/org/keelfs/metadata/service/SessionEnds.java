@@ -12,8 +12,6 @@ import java.util.function.Consumer;
 import org.keelfs.base.Clock;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.layout.Epochs;
-import org.keelfs.metadata.command.EndSessionCommand;
-import org.keelfs.metadata.command.SuspendCommand;
 import org.keelfs.metadata.gc.RemovalDriver;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.lock.LockDriver;
@@ -23,6 +21,8 @@ import org.keelfs.metadata.nodes.MissedWriteTracker;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.metadata.transaction.EndSessionTransaction;
+import org.keelfs.metadata.transaction.SuspendTransaction;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Leasable;
 import org.keelfs.model.SessionId;
@@ -173,7 +173,7 @@ public final class SessionEnds implements LeaseDriver.Port {
         long _ = epochs.draw(); // The first epoch of a term is the incarnation of the server.
         long fresh = epochs.draw();
         var _ =
-                log.submitSynced(new SuspendCommand(id, fresh, clock.wallNs() / 1_000_000))
+                log.submitSynced(new SuspendTransaction(id, fresh, clock.wallNs() / 1_000_000))
                         .whenCompleteAsync(
                                 (epoch, failure) -> {
                                     if (failure != null) {
@@ -199,7 +199,7 @@ public final class SessionEnds implements LeaseDriver.Port {
         boolean dead = replaced.remove(id);
         anyEvicted |= !dead;
         var _ =
-                log.submitSynced(new EndSessionCommand(id, !dead))
+                log.submitSynced(new EndSessionTransaction(id, !dead))
                         .whenCompleteAsync(
                                 (_, failure) -> {
                                     if (failure != null) {

@@ -10,7 +10,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.access.CommandGate;
 import org.keelfs.access.QuotaBound;
-import org.keelfs.access.Reach;
+import org.keelfs.access.Reachability;
 import org.keelfs.access.SessionPermissions;
 import org.keelfs.access.SessionPermissions.Use;
 import org.keelfs.base.Errno;
@@ -46,8 +46,8 @@ public final class SessionGate {
         this.audit = audit;
     }
 
-    private Reach reach(Tables tables, Session session) {
-        return new Reach(
+    private Reachability reach(Tables tables, Session session) {
+        return new Reachability(
                 tables,
                 session.id(),
                 session.rights(),
@@ -82,7 +82,7 @@ public final class SessionGate {
     public Set<InodeId> allowed(Session session, List<InodeId> inodes, Use use) {
         return log.read(
                 tables -> {
-                    Reach reach = reach(tables, session);
+                    Reachability reach = reach(tables, session);
                     var allowed = new LinkedHashSet<>(inodes);
                     allowed.removeIf(id -> refusal(tables, session, reach, id, use) != null);
                     return allowed;
@@ -90,7 +90,7 @@ public final class SessionGate {
     }
 
     private static @Nullable Errno refusal(
-            Tables tables, Session session, Reach reach, InodeId id, Use use) {
+            Tables tables, Session session, Reachability reach, InodeId id, Use use) {
         InodeRow row = tables.inode(id);
         if (row == null || row.volume() != session.volume()) {
             return Errno.ESTALE;
@@ -117,7 +117,7 @@ public final class SessionGate {
                     log.read(
                             tables -> {
                                 SessionRow row = tables.session(session.id());
-                                Reach reach = reach(tables, session);
+                                Reachability reach = reach(tables, session);
                                 commands.replaceAll(
                                         issued ->
                                                 issued.withRefusal(

@@ -16,8 +16,6 @@ import org.keelfs.base.ThrottledLog;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.lease.LeaseReturn;
 import org.keelfs.lease.LeaseState;
-import org.keelfs.metadata.command.EndSessionCommand;
-import org.keelfs.metadata.command.OpenSessionCommand;
 import org.keelfs.metadata.layout.Layouts;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.log.CallAnswers;
@@ -25,9 +23,11 @@ import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.people.Accounts;
 import org.keelfs.metadata.people.Members;
-import org.keelfs.metadata.people.OpenWithRightsCommand;
+import org.keelfs.metadata.people.OpenWithRightsTransaction;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.metadata.transaction.EndSessionTransaction;
+import org.keelfs.metadata.transaction.OpenSessionTransaction;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 import org.keelfs.model.SessionRights;
@@ -221,7 +221,7 @@ public final class SessionService {
                                 executor);
     }
 
-    private CompletableFuture<OpenSessionCommand.NewSession> record(
+    private CompletableFuture<OpenSessionTransaction.NewSession> record(
             RpcRequest rpc, OpenSessionRequest request) {
         ByteString subject = rpc.peer().subject();
         if (!sessions.reserve(subject)) {
@@ -232,7 +232,7 @@ public final class SessionService {
                             + " has too many sessions; those of dead mounts end after some minutes");
         }
         var command =
-                new OpenWithRightsCommand(
+                new OpenWithRightsTransaction(
                         rpc.peer().identity(),
                         subject.toByteArray(),
                         request.getVolume(),
@@ -265,7 +265,7 @@ public final class SessionService {
         }
     }
 
-    private void onOpened(RpcRequest rpc, OpenSessionCommand.NewSession opened) {
+    private void onOpened(RpcRequest rpc, OpenSessionTransaction.NewSession opened) {
         SessionId id = opened.session().id();
         leases.open(id);
         Session session = sessions.add(opened.session());
@@ -440,7 +440,7 @@ public final class SessionService {
         SessionId id = new SessionId(request.getSession());
         CallAnswers.send(
                 rpc,
-                log.submitSynced(new EndSessionCommand(id, false))
+                log.submitSynced(new EndSessionTransaction(id, false))
                         .thenApplyAsync(
                                 _ -> {
                                     ends.onEnded(id, () -> leases.close(id));

@@ -20,9 +20,6 @@ import org.keelfs.layout.Fences;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.lease.LeaseNeed;
 import org.keelfs.lease.LeaseState;
-import org.keelfs.metadata.command.ChunkCommand;
-import org.keelfs.metadata.command.CommandObserver;
-import org.keelfs.metadata.command.SubmitCommand;
 import org.keelfs.metadata.gc.Fencer;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.log.CallAnswers;
@@ -31,6 +28,9 @@ import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.log.Submitted;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.metadata.snapshot.Watches;
+import org.keelfs.metadata.transaction.ChunkTransaction;
+import org.keelfs.metadata.transaction.CommandObserver;
+import org.keelfs.metadata.transaction.SubmitTransaction;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 import org.keelfs.model.SessionRights;
@@ -337,9 +337,9 @@ public final class SubmitService {
 
     private void fence(Batch batch, List<ChunkChange> exposed) {
         var _ =
-                log.submitSynced(new ChunkCommand(exposed))
+                log.submitSynced(new ChunkTransaction(exposed))
                         .thenComposeAsync(fencer::fence, executor)
-                        .thenCompose(fenced -> log.submit(new ChunkCommand(fenced)))
+                        .thenCompose(fenced -> log.submit(new ChunkTransaction(fenced)))
                         .whenCompleteAsync(
                                 (_, failure) -> {
                                     if (failure == null) {
@@ -373,7 +373,7 @@ public final class SubmitService {
                 new AuditStamp(batch.rpc.callerName(), clock.wallNs() / 1_000_000, disk.isFull());
         CommandObserver observer = watches.observer(batch.session.volume(), stamp);
         var command =
-                new SubmitCommand(
+                new SubmitTransaction(
                         batch.session.id(),
                         batch.key.firstSequence(),
                         batch.commands,

@@ -5,10 +5,10 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.keelfs.layout.ChunkChange;
 import org.keelfs.layout.Epochs;
-import org.keelfs.metadata.command.ChunkCommand;
 import org.keelfs.metadata.gc.Fencer;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.transaction.ChunkTransaction;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.namespace.DeviceNames;
@@ -78,9 +78,9 @@ record DeviceFences(ServiceContext context, Epochs epochs, Fencer fencer) {
                 fences.add(new ChunkChange.Fence(chunk.id(), epochs.draw()));
             }
         }
-        return log.submitSynced(new ChunkCommand(fences))
+        return log.submitSynced(new ChunkTransaction(fences))
                 .thenComposeAsync(fencer::fence, context.executor())
-                .thenCompose(fenced -> log.submit(new ChunkCommand(fenced)))
+                .thenCompose(fenced -> log.submit(new ChunkTransaction(fenced)))
                 .thenComposeAsync(
                         _ -> fenceFrom(device, page.getLast().index() + 1, suspendedAt),
                         context.executor());

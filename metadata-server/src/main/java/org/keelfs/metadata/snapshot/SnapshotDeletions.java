@@ -4,10 +4,10 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.log.SteppedJob;
+import org.keelfs.metadata.log.Transaction;
 import org.keelfs.schema.SnapshotRow;
 import org.keelfs.schema.Tables;
 
@@ -30,8 +30,8 @@ public final class SnapshotDeletions {
     private final SteppedJob job;
 
     /** Answers the snapshot, or nothing if it is gone. */
-    private record DeleteSnapshotCommand(int volume, int number, long nowMs)
-            implements MetadataCommand<Optional<SnapshotRow>> {
+    private record DeleteSnapshotTransaction(int volume, int number, long nowMs)
+            implements Transaction<Optional<SnapshotRow>> {
         @Override
         public Optional<SnapshotRow> apply(Tables tables) {
             Optional<SnapshotRow> found =
@@ -46,7 +46,7 @@ public final class SnapshotDeletions {
     /**
      * The oldest layer goes first: fewer rows have to move then. Answers whether there was work.
      */
-    private record DeletionStepCommand(int volume) implements MetadataCommand<Boolean> {
+    private record DeletionStepTransaction(int volume) implements Transaction<Boolean> {
         @Override
         public Boolean apply(Tables tables) {
             SnapshotRow row =
@@ -82,7 +82,7 @@ public final class SnapshotDeletions {
         var deleted =
                 maker.submitHeld(
                         volume,
-                        new DeleteSnapshotCommand(
+                        new DeleteSnapshotTransaction(
                                 volume, number, context.clock().wallNs() / 1_000_000));
         enqueue(volume);
         return deleted;
@@ -103,7 +103,7 @@ public final class SnapshotDeletions {
         if (log.read(tables -> tables.snapshots().of(volume)).stream()
                 .anyMatch(SnapshotRow::deleting)) {
             enqueue(volume);
-            job.step(new DeletionStepCommand(volume), _ -> {});
+            job.step(new DeletionStepTransaction(volume), _ -> {});
         }
     }
 }

@@ -19,9 +19,9 @@ import org.keelfs.layout.Epochs;
 import org.keelfs.lease.LeaseTable;
 import org.keelfs.metadata.gc.Fencer;
 import org.keelfs.metadata.layout.Layouts;
-import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.log.Transaction;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.SessionId;
@@ -71,7 +71,7 @@ public final class SnapshotMaker {
      * A mount or a failed leader may have shown the number of a snapshot that was never durable. So
      * it is drawn first.
      */
-    private record DrawNumberCommand(int volume) implements MetadataCommand<Integer> {
+    private record DrawNumberTransaction(int volume) implements Transaction<Integer> {
         @Override
         public Integer apply(Tables tables) {
             return tables.snapshots().drawNumbers(volume, 1);
@@ -124,7 +124,7 @@ public final class SnapshotMaker {
                         .thenApplyAsync(_ -> new MadeSnapshot(row, List.of()), context.executor());
             }
         }
-        var _ = log.read(tables -> CreateSnapshotCommand.check(tables, volume, name));
+        var _ = log.read(tables -> CreateSnapshotTransaction.check(tables, volume, name));
         unansweredNs
                 .entrySet()
                 .removeIf(asked -> !awaitsSuspension(asked.getKey(), asked.getValue()));
@@ -137,7 +137,8 @@ public final class SnapshotMaker {
         List<String> unsynced = new ArrayList<>();
         return forEachWriter(volume, session -> sync(session, unsynced))
                 .thenComposeAsync(
-                        _ -> log.submitSynced(new DrawNumberCommand(volume)), context.executor())
+                        _ -> log.submitSynced(new DrawNumberTransaction(volume)),
+                        context.executor())
                 .thenComposeAsync(
                         number ->
                                 record(
@@ -220,14 +221,14 @@ public final class SnapshotMaker {
                 .thenComposeAsync(
                         _ ->
                                 log.submitSynced(
-                                        new CreateSnapshotCommand(
+                                        new CreateSnapshotTransaction(
                                                 rowAt.apply(context.clock().wallNs() / 1_000_000))),
                         context.executor())
                 .whenCompleteAsync((_, _) -> layouts.release(volume, yielded), context.executor());
     }
 
     /** Submits a record, and holds back the layouts of a volume until the record is durable. */
-    <T> CompletableFuture<T> submitHeld(int volume, MetadataCommand<T> command) {
+    <T> CompletableFuture<T> submitHeld(int volume, Transaction<T> command) {
         layouts.table().hold(volume);
         return log.submitSynced(command)
                 .whenCompleteAsync(

@@ -15,9 +15,9 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
 import org.keelfs.metadata.audit.AuditSink;
-import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.log.Transaction;
 import org.keelfs.namespace.Restores;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
@@ -73,8 +73,8 @@ public final class SnapshotScheduler {
      *
      * @param keep null: no schedule
      */
-    private record SetScheduleCommand(int volume, @Nullable String keep)
-            implements MetadataCommand<Integer> {
+    private record SetScheduleTransaction(int volume, @Nullable String keep)
+            implements Transaction<Integer> {
         @Override
         public Integer apply(Tables tables) {
             FsException.require(
@@ -94,8 +94,8 @@ public final class SnapshotScheduler {
     }
 
     /** Records the outcome of an attempt. Answers whether the volume has a schedule. */
-    private record ScheduleOutcomeCommand(int volume, String failure)
-            implements MetadataCommand<Boolean> {
+    private record ScheduleOutcomeTransaction(int volume, String failure)
+            implements Transaction<Boolean> {
         @Override
         public Boolean apply(Tables tables) {
             ScheduleRow row = tables.snapshots().schedule(volume);
@@ -147,7 +147,7 @@ public final class SnapshotScheduler {
      * @param keep null: no schedule. The snapshots stay
      */
     CompletableFuture<Integer> set(int volume, @Nullable String keep) {
-        return log.submitSynced(new SetScheduleCommand(volume, keep))
+        return log.submitSynced(new SetScheduleTransaction(volume, keep))
                 .whenCompleteAsync(
                         (_, failure) -> {
                             if (failure == null) {
@@ -236,7 +236,7 @@ public final class SnapshotScheduler {
     private void record(int volume, String failure) {
         if (log.read(tables -> tables.snapshots().schedule(volume)) instanceof ScheduleRow row
                 && !row.failure().equals(failure)) {
-            var _ = log.submit(new ScheduleOutcomeCommand(volume, failure));
+            var _ = log.submit(new ScheduleOutcomeTransaction(volume, failure));
         }
     }
 

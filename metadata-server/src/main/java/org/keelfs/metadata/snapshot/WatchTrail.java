@@ -9,7 +9,7 @@ import org.keelfs.audit.AuditStamp;
 import org.keelfs.audit.CommandTrail;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.metadata.command.CommandObserver;
+import org.keelfs.metadata.transaction.CommandObserver;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionRights;

@@ -10,7 +10,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import org.keelfs.audit.AuditStamp;
 import org.keelfs.base.Clock;
-import org.keelfs.metadata.command.CommandObserver;
+import org.keelfs.metadata.transaction.CommandObserver;
 import org.keelfs.wire.proto.ChangeProto.WatchEvent;
 import org.keelfs.wire.proto.ChangeProto.WatchReply;
 import org.keelfs.wire.proto.ChangeProto.WatchRequest;

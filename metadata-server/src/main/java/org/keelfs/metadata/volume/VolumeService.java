@@ -6,10 +6,10 @@ import org.keelfs.base.Clock;
 import org.keelfs.base.Plural;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.log.CallAnswers;
-import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.log.SteppedJob;
+import org.keelfs.metadata.log.Transaction;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.namespace.VolumeRemovals;
 import org.keelfs.rpc.RpcRequest;
@@ -44,7 +44,7 @@ public final class VolumeService {
     private final SteppedJob job;
 
     /** One step of a removal. Answers whether the removal is over. */
-    private record VolumeStepCommand(int volume) implements MetadataCommand<Boolean> {
+    private record VolumeStepTransaction(int volume) implements Transaction<Boolean> {
         @Override
         public Boolean apply(Tables tables) {
             return VolumeRemovals.step(tables, volume, ROWS_MAX);
@@ -67,14 +67,14 @@ public final class VolumeService {
                 (rpc, request) ->
                         answer(
                                 rpc,
-                                new ReplaceKeyringCommand(request),
+                                new ReplaceKeyringTransaction(request),
                                 "Volume '" + request.getName() + "' has a new password"));
         routes.add(
                 Rpcs.VOLUME_REMOVE,
                 (rpc, request) ->
                         answer(
                                 rpc,
-                                new RemoveVolumeCommand(
+                                new RemoveVolumeTransaction(
                                         request, rpc.peer().identity(), clock.wallNs() / 1_000_000),
                                 "Volume '" + request.getName() + "' is being removed"));
     }
@@ -83,7 +83,7 @@ public final class VolumeService {
      * A refusal waits for a sync too: it tells a caller who repeats a removal that the removal is
      * done.
      */
-    private void answer(RpcRequest rpc, MetadataCommand<Integer> command, String done) {
+    private void answer(RpcRequest rpc, Transaction<Integer> command, String done) {
         var applied =
                 log.submit(command)
                         .thenApply(
@@ -118,7 +118,7 @@ public final class VolumeService {
             }
         }
         job.step(
-                new VolumeStepCommand(volume.id()),
+                new VolumeStepTransaction(volume.id()),
                 isOver -> {
                     if (isOver) {
                         LOG.info(

@@ -15,7 +15,7 @@ class AuditQueueTest {
     private final AuditQueue queue = new AuditQueue();
 
     private void add(String holder, AuditEvent.Builder event, int count) {
-        var pending = new AuditCommand.Pending(event.build(), 1, null);
+        var pending = new AuditTransaction.Pending(event.build(), 1, null);
         for (int i = 0; i < count; i++) {
             queue.add(holder, pending, true);
         }
@@ -46,7 +46,7 @@ class AuditQueueTest {
         Map<String, Long> listed = new HashMap<>();
         long all = 0;
         for (AuditQueue.Batch batch = queue.take(); batch != null; batch = queue.take()) {
-            for (AuditCommand.Pending each : batch.events()) {
+            for (AuditTransaction.Pending each : batch.events()) {
                 all += 1 + each.event().getRepeats();
                 if (each.event().getDetail().isEmpty()) {
                     listed.merge(batch.holder() + " " + each.event().getAction(), 1L, Long::sum);

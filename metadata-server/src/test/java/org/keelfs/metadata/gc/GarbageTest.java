@@ -22,15 +22,15 @@ import org.keelfs.base.SerialExecutor;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.layout.ChunkChange;
 import org.keelfs.layout.Epochs;
-import org.keelfs.metadata.command.ChunkCommand;
-import org.keelfs.metadata.command.ReserveEpochsCommand;
 import org.keelfs.metadata.layout.CapabilityIssuer;
 import org.keelfs.metadata.log.LocalLog;
-import org.keelfs.metadata.log.MetadataCommand;
+import org.keelfs.metadata.log.Transaction;
 import org.keelfs.metadata.nodes.NodeLinks;
 import org.keelfs.metadata.nodes.NodeRows;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.store.StoreBudget;
+import org.keelfs.metadata.transaction.ChunkTransaction;
+import org.keelfs.metadata.transaction.ReserveEpochsTransaction;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
@@ -101,7 +101,7 @@ class GarbageTest {
     void open() {
         log = LocalLog.open(scratch, StoreBudget.SMALL, Thread.ofPlatform().factory(), fatal::add);
         Clock clock = Clock.SYSTEM;
-        epochs = ReserveEpochsCommand.epochsOf(log);
+        epochs = ReserveEpochsTransaction.epochsOf(log);
         List<NodeRow> rows =
                 IntStream.rangeClosed(1, 6).mapToObj(i -> NodeRows.of(i, "node" + i)).toList();
         var nodes = new NodeTable(rows, SECOND_NS, clock.nanoTime());
@@ -131,7 +131,7 @@ class GarbageTest {
         assertEquals(List.of(), fatal);
     }
 
-    private record Put(List<GarbageRow> rows) implements MetadataCommand<Boolean> {
+    private record Put(List<GarbageRow> rows) implements Transaction<Boolean> {
         @Override
         public Boolean apply(Tables tables) {
             rows.forEach(tables::putGarbage);
@@ -175,7 +175,7 @@ class GarbageTest {
         assertEquals(List.of(chunk.value()), orders.stream().map(DropChunk::getChunk).toList());
     }
 
-    private record PutChunk(ChunkId chunk, long epoch) implements MetadataCommand<Boolean> {
+    private record PutChunk(ChunkId chunk, long epoch) implements Transaction<Boolean> {
         @Override
         public Boolean apply(Tables tables) {
             tables.putCounter(Counter.CHUNK, chunk.value());
@@ -194,7 +194,7 @@ class GarbageTest {
         var chunk = new ChunkId(7);
         assertTrue(log.submit(new PutChunk(chunk, epochs.draw())).join().result());
         long move = epochs.draw();
-        var drawn = new ChunkCommand(new ChunkChange.Fence(chunk, move));
+        var drawn = new ChunkTransaction(new ChunkChange.Fence(chunk, move));
         assertTrue(log.submit(drawn).join().result().getFirst().isPresent());
         var order = garbage.onReport(new NodeId(4), List.of(chunk.value())).join().getFirst();
         assertTrue(order.getTombstone());

@@ -85,7 +85,8 @@ final class JoinServiceTest {
     private void inviteForAMinute(long agoMs) {
         var invitation = InviteRequest.newBuilder().setProof(PROOF).setMinutes(1).setNodes(true);
         issued.commit(
-                InviteCommand.of(invitation.build(), ADMIN, System.currentTimeMillis() - agoMs));
+                InviteTransaction.of(
+                        invitation.build(), ADMIN, System.currentTimeMillis() - agoMs));
     }
 
     @Test

@@ -26,20 +26,20 @@ import org.keelfs.layout.ChunkChange;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.lease.LeaseTable;
 import org.keelfs.lease.LeaseTableConfig;
-import org.keelfs.metadata.command.ChunkCommand;
-import org.keelfs.metadata.command.ReserveEpochsCommand;
-import org.keelfs.metadata.command.SubmitCommand;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.lease.Neighbours;
 import org.keelfs.metadata.log.LocalLog;
-import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.log.Submitted;
+import org.keelfs.metadata.log.Transaction;
 import org.keelfs.metadata.nodes.NodeLinks;
 import org.keelfs.metadata.nodes.NodeRows;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.store.StoreBudget;
+import org.keelfs.metadata.transaction.ChunkTransaction;
+import org.keelfs.metadata.transaction.ReserveEpochsTransaction;
+import org.keelfs.metadata.transaction.SubmitTransaction;
 import org.keelfs.model.Caller;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.FileType;
@@ -113,7 +113,7 @@ class LayoutsTest {
         }
 
         @Override
-        public <T> CompletableFuture<Submitted<T>> submit(MetadataCommand<T> command) {
+        public <T> CompletableFuture<Submitted<T>> submit(Transaction<T> command) {
             var applied = log.submit(command);
             if (!isLate) {
                 return applied;
@@ -153,7 +153,7 @@ class LayoutsTest {
     }
 
     /** A volume with two sessions. */
-    private record SetUp() implements MetadataCommand<Boolean> {
+    private record SetUp() implements Transaction<Boolean> {
         @Override
         public Boolean apply(Tables tables) {
             tables.putVolume(new VolumeRow(1, "v", 1 << 20, 1, new byte[0], InodeId.ROOT));
@@ -166,7 +166,7 @@ class LayoutsTest {
 
     /** A chunk that somebody wrote long ago. */
     private record AddChunk(InodeId inode, long index, ChunkId chunk)
-            implements MetadataCommand<Boolean> {
+            implements Transaction<Boolean> {
         @Override
         public Boolean apply(Tables tables) {
             var set = new ReplicaSet(List.of(new NodeId(1)));
@@ -177,7 +177,7 @@ class LayoutsTest {
     }
 
     private record AddPosition(InodeId inode, long index, ChunkId chunk)
-            implements MetadataCommand<Boolean> {
+            implements Transaction<Boolean> {
         @Override
         public Boolean apply(Tables tables) {
             tables.putChunkAt(inode, index, chunk);
@@ -190,7 +190,7 @@ class LayoutsTest {
                 CreateCommand.of(InodeId.ROOT, Name.of("file"), FileType.REGULAR.modeBits() | 0644);
         var _ =
                 log.submit(
-                                new SubmitCommand(
+                                new SubmitTransaction(
                                         A,
                                         1,
                                         List.of(new IssuedCommand(Caller.ROOT, 5, create)),
@@ -228,7 +228,7 @@ class LayoutsTest {
         file = makeFile(local);
         assertTrue(local.submit(new AddChunk(file, 0, CHUNK)).join().result());
         Clock clock = Clock.SYSTEM;
-        var epochs = ReserveEpochsCommand.epochsOf(log);
+        var epochs = ReserveEpochsTransaction.epochsOf(log);
         var times =
                 new LeaseTableConfig(
                         30 * SECOND, 5 * SECOND, 30 * SECOND, 600 * SECOND, 5 * SECOND, 100, 1000);
@@ -348,7 +348,7 @@ class LayoutsTest {
                         new IssuedCommand(Caller.ROOT, 6, grow),
                         new IssuedCommand(Caller.ROOT, 7, empty));
         for (var result :
-                local.submit(new SubmitCommand(A, 2, commands, 0, new AuditStamp("test", 0)))
+                local.submit(new SubmitTransaction(A, 2, commands, 0, new AuditStamp("test", 0)))
                         .join()
                         .result()) {
             assertEquals(0, result.getErrno());
@@ -358,7 +358,7 @@ class LayoutsTest {
         assertEquals(List.of(), found(A, 0, 100).getFoundList());
         // As a request decides that was on its way when the file was emptied.
         var late = new ChunkChange.Draw(CHUNK, file, 0, 1, 50, A.value());
-        var drawn = local.submit(new ChunkCommand(late)).join().result();
+        var drawn = local.submit(new ChunkTransaction(late)).join().result();
         assertTrue(drawn.getFirst().isEmpty());
         assertTrue(local.submit(new AddChunk(file, 250, new ChunkId(2000))).join().result());
         assertTrue(found(A, 0, 100).getFoundList().contains(250L));

@@ -56,7 +56,7 @@ class DamagedLogTest {
     }
 
     /** One record of the log: its number, in a row of some length. */
-    private record Put(int number, int bytes) implements MetadataCommand<Boolean> {
+    private record Put(int number, int bytes) implements Transaction<Boolean> {
         @Override
         public Boolean apply(Tables tables) {
             byte[] filling = new byte[bytes];

@@ -23,9 +23,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.audit.AuditStamp;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.metadata.command.SubmitCommand;
 import org.keelfs.metadata.store.RocksStore;
 import org.keelfs.metadata.store.StoreBudget;
+import org.keelfs.metadata.transaction.SubmitTransaction;
 import org.keelfs.model.Caller;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
@@ -69,7 +69,7 @@ public abstract class MetadataLogContract {
     /** Opens the log again if the directory has one. The one before is closed. */
     protected abstract MetadataLog open(Path directory);
 
-    private record SetUp() implements MetadataCommand<Boolean> {
+    private record SetUp() implements Transaction<Boolean> {
         @Override
         public Boolean apply(Tables tables) {
             tables.putVolume(new VolumeRow(1, "v", 1 << 20, 3, new byte[0], InodeId.ROOT));
@@ -98,8 +98,9 @@ public abstract class MetadataLogContract {
                 CreateCommand.of(InodeId.ROOT, Name.of(name), FileType.REGULAR.modeBits() | 0644));
     }
 
-    private static SubmitCommand submit(long first, long acknowledged, IssuedCommand... commands) {
-        return new SubmitCommand(
+    private static SubmitTransaction submit(
+            long first, long acknowledged, IssuedCommand... commands) {
+        return new SubmitTransaction(
                 SESSION, first, List.of(commands), acknowledged, new AuditStamp("test", 0));
     }
 
@@ -152,7 +153,7 @@ public abstract class MetadataLogContract {
                         () ->
                                 done(
                                         log.submit(
-                                                new SubmitCommand(
+                                                new SubmitTransaction(
                                                         new SessionId(8),
                                                         1,
                                                         List.of(create("x")),
@@ -175,7 +176,7 @@ public abstract class MetadataLogContract {
         assertEquals(3, log.read(t -> t.inode(InodeId.ROOT)).nextPosition() - 2);
     }
 
-    private record Broken() implements MetadataCommand<Boolean> {
+    private record Broken() implements Transaction<Boolean> {
         @Override
         public Boolean apply(Tables tables) {
             tables.putVolume(new VolumeRow(9, "x", 1, 1, new byte[0], InodeId.ROOT));
@@ -212,7 +213,7 @@ public abstract class MetadataLogContract {
         done(log.submit(new SetUp()));
         var set = new SetXattrCommand(InodeId.ROOT, Name.of("user.a"), new byte[60_000], 0, false);
         var batch =
-                new SubmitCommand(
+                new SubmitTransaction(
                         SESSION,
                         1,
                         Collections.nCopies(200, new IssuedCommand(Caller.ROOT, 1, set)),

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.metadata.log.LocalLog;
-import org.keelfs.metadata.log.MetadataCommand;
+import org.keelfs.metadata.log.Transaction;
 import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.schema.MonitorTables.SpacePoint;
 
@@ -59,7 +59,7 @@ final class SpaceHistoryTest {
     @Test
     void theNextLeaderHasAPointForEachHourOfTheLastYear() {
         int hours = 365 * 24;
-        MetadataCommand<Boolean> year =
+        Transaction<Boolean> year =
                 tables -> {
                     for (int hour = 1; hour <= hours; hour++) {
                         tables.monitor().putSpacePoint(point(hour, GIB));

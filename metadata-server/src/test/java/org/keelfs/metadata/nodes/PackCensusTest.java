@@ -21,7 +21,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.layout.FragmentSwap;
 import org.keelfs.layout.FragmentSwaps;
-import org.keelfs.metadata.heal.SwapFragmentCommand;
+import org.keelfs.metadata.heal.SwapFragmentTransaction;
 import org.keelfs.metadata.log.LocalLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.store.StoreBudget;
@@ -117,7 +117,7 @@ class PackCensusTest {
                         0,
                         new ChunkId(11),
                         new Fragment(new ChunkId(9), target, 2, new byte[0]));
-        var _ = log.submit(new SwapFragmentCommand(new FragmentSwaps(), swap, hash)).join();
+        var _ = log.submit(new SwapFragmentTransaction(new FragmentSwaps(), swap, hash)).join();
     }
 
     private Errno refusal(NodeId target, byte[] hash) {

@@ -22,8 +22,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.base.FileTrees;
-import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.Transaction;
 import org.keelfs.metadata.store.RocksStore;
 import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.model.InodeId;
@@ -44,7 +44,7 @@ class RaftMemberTest {
     private TestMember third;
     private RatisLog log;
 
-    private record Put(int from, int count, int bytes) implements MetadataCommand<Boolean> {
+    private record Put(int from, int count, int bytes) implements Transaction<Boolean> {
         @Override
         public Boolean apply(Tables tables) {
             for (int id = from; id < from + count; id++) {

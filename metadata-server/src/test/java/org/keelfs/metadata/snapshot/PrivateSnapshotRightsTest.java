@@ -8,7 +8,7 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.metadata.command.CreateVolumeCommand;
+import org.keelfs.metadata.transaction.CreateVolumeTransaction;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.schema.MemberRow;
 import org.keelfs.schema.PersonRow;
@@ -41,7 +41,7 @@ final class PrivateSnapshotRightsTest {
         PeerIdentity carol = person("carol", 1003);
         var owner = new VolumeOwner("alice", "alice", "keys", 0, new byte[0]);
         int id =
-                new CreateVolumeCommand("diary", 1 << 20, 1, new byte[0], 1001, 1001, 1, owner)
+                new CreateVolumeTransaction("diary", 1 << 20, 1, new byte[0], 1001, 1001, 1, owner)
                         .apply(tables)
                         .id();
         for (String name : List.of("alice", "bob")) {

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.keelfs.audit.AuditStamp;
 import org.keelfs.base.Clock;
-import org.keelfs.metadata.command.CommandObserver;
+import org.keelfs.metadata.transaction.CommandObserver;
 import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;

@@ -16,7 +16,7 @@ import java.util.function.Function;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.keelfs.metadata.command.RaiseFormatCommand;
+import org.keelfs.metadata.transaction.RaiseFormatTransaction;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
@@ -75,7 +75,7 @@ class RocksStoreTest {
     void onlyTheSwitchLocksTheLastReleaseOut() throws IOException {
         try (RocksStore store = RocksStore.open(directory, StoreBudget.SMALL)) {
             assertEquals("11\n", Files.readString(directory.resolve("format")));
-            var _ = store.change(new RaiseFormatCommand()::apply);
+            var _ = store.change(new RaiseFormatTransaction()::apply);
             assertEquals("12\n", Files.readString(directory.resolve("format")));
         }
     }

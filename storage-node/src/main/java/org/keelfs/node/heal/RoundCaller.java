@@ -25,7 +25,7 @@ import org.keelfs.register.RoundEffects;
  */
 final class RoundCaller<O> implements RoundEffects<O> {
     /** Pause between looks at a round that waits for a narrow line. */
-    private static final long LOOK_AGAIN_NS = 250_000_000;
+    private static final long POLL_INTERVAL_NS = 250_000_000;
 
     /** Longest wait for a permit. Programs may wait for the round. */
     private static final long PERMIT_MS = 2_000;
@@ -68,7 +68,7 @@ final class RoundCaller<O> implements RoundEffects<O> {
             O result = outcome;
             boolean paused = false;
             while (result == null) {
-                Arrived next = next(inFlight.dueNs(round) + (paused ? LOOK_AGAIN_NS : 0));
+                Arrived next = next(inFlight.dueNs(round) + (paused ? POLL_INTERVAL_NS : 0));
                 paused =
                         next == null
                                 && !inFlight.tick(

@@ -49,7 +49,7 @@ public final class Scrubber implements AutoCloseable {
     private static final long START_PAUSE_NS = TimeUnit.SECONDS.toNanos(10);
 
     /** Time between two looks at the clock while no round is due. */
-    private static final long LOOK_MS = TimeUnit.HOURS.toMillis(1);
+    private static final long POLL_INTERVAL_MS = TimeUnit.HOURS.toMillis(1);
 
     /** Time between two looks at the rate. The progress is saved then, too. */
     private static final long PLAN_NS = TimeUnit.MINUTES.toNanos(5);
@@ -108,10 +108,10 @@ public final class Scrubber implements AutoCloseable {
                         LOG.info("All sectors are scrubbed; damaged sectors: {}", found);
                     } catch (RuntimeException e) {
                         LOG.error("Scrubbing stops at {}, and goes on later", progress, e);
-                        pauseMs = LOOK_MS;
+                        pauseMs = POLL_INTERVAL_MS;
                     }
                 }
-                over = pause(TimeUnit.MILLISECONDS.toNanos(Math.min(pauseMs, LOOK_MS)));
+                over = pause(TimeUnit.MILLISECONDS.toNanos(Math.min(pauseMs, POLL_INTERVAL_MS)));
             }
         } catch (InterruptedException _) {
             LOG.debug("the scrubber stops at {}", progress);

@@ -17,9 +17,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.it.sim.SimScheduler;
 import org.keelfs.lease.LeaseMode;
-import org.keelfs.metadata.command.CreateVolumeCommand;
-import org.keelfs.metadata.command.RaiseFormatCommand;
-import org.keelfs.metadata.restore.RestoreCommand;
+import org.keelfs.metadata.restore.RestoreTransaction;
+import org.keelfs.metadata.transaction.CreateVolumeTransaction;
+import org.keelfs.metadata.transaction.RaiseFormatTransaction;
 import org.keelfs.schema.Tables;
 import org.slf4j.LoggerFactory;
 
@@ -73,9 +73,9 @@ public final class FailoverRun {
         this.rules = rules;
         this.trace = tracing ? new ArrayList<>() : null;
         var rows = new SimRows();
-        rows.apply(new CreateVolumeCommand(VOLUME, 1 << 20, NODES, new byte[0], 0, 0, 1));
+        rows.apply(new CreateVolumeTransaction(VOLUME, 1 << 20, NODES, new byte[0], 0, 0, 1));
         if (options.suspends()) {
-            rows.apply(new RaiseFormatCommand());
+            rows.apply(new RaiseFormatTransaction());
         }
         this.raft = group("first", rows);
     }
@@ -161,7 +161,7 @@ public final class FailoverRun {
         trace("RESTORE");
         raft.servers.forEach(SimServer::kill);
         runFor(FaultSchedule.LONGEST_NS);
-        backup.apply(new RestoreCommand(Set.of(), ByteString.copyFromUtf8("secret"), 0));
+        backup.apply(new RestoreTransaction(Set.of(), ByteString.copyFromUtf8("secret"), 0));
         checker.onRestored();
         restored = true;
         raft = group("restored", backup);

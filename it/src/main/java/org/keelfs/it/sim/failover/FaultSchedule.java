@@ -4,7 +4,7 @@ import static org.keelfs.it.sim.failover.SimHost.MS;
 
 import java.nio.ByteBuffer;
 import org.keelfs.it.sim.SimScheduler;
-import org.keelfs.metadata.log.MetadataCommand;
+import org.keelfs.metadata.log.Transaction;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.schema.Tables;
@@ -32,7 +32,7 @@ final class FaultSchedule {
     }
 
     /** Rows of more than one entry: the record leaves in parts. */
-    private record LargeRecord(long number) implements MetadataCommand<Boolean> {
+    private record LargeRecord(long number) implements Transaction<Boolean> {
         private static final InodeId UNUSED = new InodeId(InodeId.LIVE_MAX);
         private static final byte[] ENTRY = new byte[1 << 20];
 

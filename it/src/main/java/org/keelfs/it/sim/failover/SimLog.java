@@ -10,9 +10,9 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Invariant;
-import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.Submitted;
+import org.keelfs.metadata.log.Transaction;
 import org.keelfs.replication.Proposer;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
@@ -122,7 +122,7 @@ final class SimLog implements MetadataLog {
     }
 
     @Override
-    public <T> CompletableFuture<Submitted<T>> submit(MetadataCommand<T> command) {
+    public <T> CompletableFuture<Submitted<T>> submit(Transaction<T> command) {
         var done = new Commit<Submitted<T>>();
         if (ended) {
             done.completeExceptionally(over());

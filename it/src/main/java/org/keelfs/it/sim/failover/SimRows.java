@@ -7,7 +7,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.metadata.log.MetadataCommand;
+import org.keelfs.metadata.log.Transaction;
 import org.keelfs.replication.Applier;
 import org.keelfs.schema.Tables;
 import org.keelfs.tables.Family;
@@ -44,7 +44,7 @@ final class SimRows implements KeySpace, Applier.Target {
     }
 
     /** Applies a command all or nothing. */
-    void apply(MetadataCommand<?> command) {
+    void apply(Transaction<?> command) {
         var changes = new Overlay(this);
         var _ = StoredTables.applyRecord(changes, command::apply);
         changes.forEach(this::change);

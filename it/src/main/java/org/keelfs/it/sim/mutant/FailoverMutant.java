@@ -15,8 +15,8 @@ import org.keelfs.it.sim.failover.FailoverOptions;
 import org.keelfs.it.sim.failover.FailoverPromise;
 import org.keelfs.it.sim.failover.FailoverRules;
 import org.keelfs.it.sim.failover.FailoverRun;
-import org.keelfs.metadata.command.ChunkCommand;
-import org.keelfs.metadata.command.StampCommand;
+import org.keelfs.metadata.transaction.ChunkTransaction;
+import org.keelfs.metadata.transaction.StampTransaction;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 
 /**
@@ -77,11 +77,11 @@ public enum FailoverMutant {
     NO_STAMP_FOR_A_LAYOUT(
             NO_LATE_CHANGE_OVER_ANOTHER,
             null,
-            () -> SuspensionMutants.withoutStampsOf(ChunkCommand.class)),
+            () -> SuspensionMutants.withoutStampsOf(ChunkTransaction.class)),
     NO_STAMP_FOR_A_LOCK(
             NO_LATE_CHANGE_OVER_ANOTHER,
             null,
-            () -> SuspensionMutants.withoutStampsOf(StampCommand.class)),
+            () -> SuspensionMutants.withoutStampsOf(StampTransaction.class)),
     STAMPS_ONLY_IN_MEMORY(
             NO_LATE_CHANGE_OVER_ANOTHER,
             null,

@@ -5,9 +5,9 @@ import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.Submitted;
+import org.keelfs.metadata.log.Transaction;
 import org.keelfs.schema.Tables;
 
 /** Passes every call on to a log. A variant overrides what it breaks. */
@@ -19,7 +19,7 @@ class ForwardingLog implements MetadataLog {
     }
 
     @Override
-    public <T> CompletableFuture<Submitted<T>> submit(MetadataCommand<T> command) {
+    public <T> CompletableFuture<Submitted<T>> submit(Transaction<T> command) {
         return log.submit(command);
     }
 

@@ -11,13 +11,13 @@ import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.it.sim.failover.FailoverRules;
-import org.keelfs.metadata.command.ChunkCommand;
-import org.keelfs.metadata.command.ReserveEpochsCommand;
-import org.keelfs.metadata.command.SubmitCommand;
-import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.Submitted;
-import org.keelfs.metadata.restore.MarkCommand;
+import org.keelfs.metadata.log.Transaction;
+import org.keelfs.metadata.restore.MarkTransaction;
+import org.keelfs.metadata.transaction.ChunkTransaction;
+import org.keelfs.metadata.transaction.ReserveEpochsTransaction;
+import org.keelfs.metadata.transaction.SubmitTransaction;
 import org.keelfs.namespace.CreateCommand;
 import org.keelfs.schema.ChunkRow;
 import org.keelfs.schema.Counter;
@@ -50,8 +50,8 @@ final class LogMutants {
         }
 
         @Override
-        public <T> CompletableFuture<Submitted<T>> submit(MetadataCommand<T> command) {
-            afterBatch = command instanceof SubmitCommand;
+        public <T> CompletableFuture<Submitted<T>> submit(Transaction<T> command) {
+            afterBatch = command instanceof SubmitTransaction;
             return super.submit(command);
         }
 
@@ -71,8 +71,8 @@ final class LogMutants {
         }
 
         @Override
-        public <T> CompletableFuture<Submitted<T>> submit(MetadataCommand<T> command) {
-            if (!(command instanceof SubmitCommand batch)) {
+        public <T> CompletableFuture<Submitted<T>> submit(Transaction<T> command) {
+            if (!(command instanceof SubmitTransaction batch)) {
                 return super.submit(command);
             }
             return super.submit(
@@ -100,8 +100,8 @@ final class LogMutants {
         }
 
         @Override
-        public <T> CompletableFuture<T> submitSynced(MetadataCommand<T> command) {
-            return command instanceof ChunkCommand
+        public <T> CompletableFuture<T> submitSynced(Transaction<T> command) {
+            return command instanceof ChunkTransaction
                     ? submit(command).thenApply(Submitted::result)
                     : super.submitSynced(command);
         }
@@ -117,8 +117,8 @@ final class LogMutants {
         }
 
         @Override
-        public <T> CompletableFuture<Submitted<T>> submit(MetadataCommand<T> command) {
-            afterBatch = command instanceof SubmitCommand;
+        public <T> CompletableFuture<Submitted<T>> submit(Transaction<T> command) {
+            afterBatch = command instanceof SubmitTransaction;
             return super.submit(command);
         }
 
@@ -131,8 +131,8 @@ final class LogMutants {
 
         @Override
         @SuppressWarnings("unchecked") // All marks have one type.
-        public <T> CompletableFuture<T> submitSynced(MetadataCommand<T> command) {
-            if (!(command instanceof MarkCommand)) {
+        public <T> CompletableFuture<T> submitSynced(Transaction<T> command) {
+            if (!(command instanceof MarkTransaction)) {
                 return super.submitSynced(command);
             }
             if (firstMark == null) {
@@ -150,11 +150,11 @@ final class LogMutants {
 
         @Override
         @SuppressWarnings("unchecked") // The reservation answers a Long.
-        public <T> CompletableFuture<T> submitSynced(MetadataCommand<T> command) {
-            if (!(command instanceof ReserveEpochsCommand)) {
+        public <T> CompletableFuture<T> submitSynced(Transaction<T> command) {
+            if (!(command instanceof ReserveEpochsTransaction)) {
                 return super.submitSynced(command);
             }
-            MetadataCommand<Long> goOn =
+            Transaction<Long> goOn =
                     tables -> {
                         long last = tables.counter(Counter.EPOCH);
                         for (NodeRow node : tables.nodes()) {

@@ -46,7 +46,7 @@ final class SnapshotMutants {
                             SnapshotTables.class,
                             stored.snapshots(),
                             "shares",
-                            arguments -> ((InodeId) arguments[0]).isOld());
+                            arguments -> ((InodeId) arguments[0]).isInSnapshot());
             return except(Tables.class, stored, "snapshots", _ -> snapshots);
         }
     }
@@ -122,7 +122,7 @@ final class SnapshotMutants {
                         long nowNs) {
                     return row != null
                                     && row.opened()
-                                    && ask.want().inode().isOld()
+                                    && ask.want().inode().isInSnapshot()
                                     && !ask.want().newEpoch()
                             ? LayoutDecision.GO_ON
                             : super.decide(row, ask, sealing, sealerLives, nowNs);
@@ -138,7 +138,7 @@ final class SnapshotMutants {
             return new LayoutRules(SEAL_TIMEOUT_NS) {
                 @Override
                 protected boolean endsWrites(Ask ask, SessionRights rights) {
-                    return !ask.want().inode().isOld() && super.endsWrites(ask, rights);
+                    return !ask.want().inode().isInSnapshot() && super.endsWrites(ask, rights);
                 }
             };
         }

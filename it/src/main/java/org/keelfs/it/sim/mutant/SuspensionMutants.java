@@ -14,11 +14,11 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.cli.host.Services;
 import org.keelfs.it.sim.failover.FailoverRules;
-import org.keelfs.metadata.command.StampCommand;
-import org.keelfs.metadata.command.SuspendCommand;
-import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.Submitted;
+import org.keelfs.metadata.log.Transaction;
+import org.keelfs.metadata.transaction.StampTransaction;
+import org.keelfs.metadata.transaction.SuspendTransaction;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.Suspensions;
@@ -46,7 +46,7 @@ final class SuspensionMutants {
                         new ForwardingLog(log) {
                             @Override
                             public <T> CompletableFuture<Submitted<T>> submit(
-                                    MetadataCommand<T> command) {
+                                    Transaction<T> command) {
                                 return super.submit(
                                         type.isInstance(command)
                                                 ? tables ->
@@ -134,8 +134,8 @@ final class SuspensionMutants {
         }
 
         @Override
-        public <T> CompletableFuture<T> submitSynced(MetadataCommand<T> command) {
-            return command instanceof SuspendCommand
+        public <T> CompletableFuture<T> submitSynced(Transaction<T> command) {
+            return command instanceof SuspendTransaction
                     ? submit(command).thenApply(Submitted::result)
                     : super.submitSynced(command);
         }
@@ -168,7 +168,7 @@ final class SuspensionMutants {
                         var _ =
                                 services.log()
                                         .submit(
-                                                new StampCommand(
+                                                new StampTransaction(
                                                         new InodeId(reply.getLease().getInode())));
                     }
                     return message;

@@ -1,0 +1,246 @@
+package org.keelfs.client.quota;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Poll;
+import org.keelfs.client.api.Call;
+import org.keelfs.client.meta.MetadataSession;
+import org.keelfs.client.quota.QuotaLedger.Found;
+import org.keelfs.client.quota.QuotaLedger.Room;
+import org.keelfs.model.Attributes;
+import org.keelfs.model.InodeId;
+import org.keelfs.rpc.Rpcs;
+import org.keelfs.schema.QuotaAccount;
+import org.keelfs.schema.Usage;
+import org.keelfs.wire.proto.QuotaProto.QuotaTurnRequest;
+import org.keelfs.wire.proto.QuotaProto.RoomReply;
+import org.keelfs.wire.proto.QuotaProto.RoomRequest;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps the {@link QuotaLedger} current, and reserves room in it. Thread-safe. A caller may use
+ * leases, but has locked no file's state.
+ */
+final class QuotaReservations {
+    private static final Logger LOG = LoggerFactory.getLogger(QuotaReservations.class);
+
+    /**
+     * Times that a call sends and asks while other programs of this mount go on adding. Then the
+     * ledger decides as it is.
+     */
+    private static final int ROUNDS_MAX = 8;
+
+    /**
+     * A changed client can take every turn. So a call goes on without one after this time, three
+     * turns of dead mounts.
+     */
+    private static final long TURN_WAIT_NS = TimeUnit.SECONDS.toNanos(30);
+
+    private static final long TURN_PAUSE_NS = TimeUnit.MILLISECONDS.toNanos(20);
+
+    final QuotaLedger ledger = new QuotaLedger();
+    private final MetadataSession session;
+    private final UnsentUsage unsent;
+    private final AtomicBoolean sendingAhead = new AtomicBoolean();
+
+    /** The inode that this mount has last moved to other quotas, or null. */
+    private volatile @Nullable InodeId lastMoved;
+
+    /** Finds the quotas of a call. */
+    interface Search {
+        /**
+         * @param anew whether to ask the server even if an answer is known; the thread may wait
+         *     then
+         */
+        List<Room> rooms(boolean anew);
+    }
+
+    QuotaReservations(MetadataSession session, UnsentUsage unsent) {
+        this.session = session;
+        this.unsent = unsent;
+    }
+
+    Found find(Call call, InodeId inode, List<QuotaAccount> owners, boolean anew) {
+        if (!anew) {
+            Found known = ledger.find(inode, owners, System.nanoTime());
+            if (known != null) {
+                return known;
+            }
+            call.beforeWait();
+        }
+        // After an error no quota applies: the call itself meets the error too.
+        List<Room> before = ledger.lastAbove(inode);
+        Found found = learn(inode, owners);
+        if (before != null && !before.containsAll(found.scope().rooms())) {
+            // The inode has come under a quota, and the ledger lacks what this mount has added to
+            // it.
+            send(true, false);
+            return learn(inode, owners);
+        }
+        return found;
+    }
+
+    private Found learn(InodeId inode, List<QuotaAccount> owners) {
+        QuotaLedger.Question question = ledger.ask(inode, owners, System.nanoTime());
+        return ledger.onAnswer(question, session.volume().getId(), ask(inode, owners));
+    }
+
+    RoomReply ask(InodeId inode, List<QuotaAccount> owners) {
+        if (lastMoved instanceof InodeId moved) {
+            unsent.writer().awaitDecided(moved);
+        }
+        var request = RoomRequest.newBuilder().setInode(inode.value());
+        for (QuotaAccount owner : owners) {
+            var _ =
+                    owner.kind() == QuotaAccount.Kind.USER
+                            ? request.setUid((int) owner.id())
+                            : request.setGid((int) owner.id());
+        }
+        long notices = session.news().quotaNotices();
+        RoomReply reply = call(request);
+        if (reply.getErrno() != 0) {
+            // The inode or its owner may still be in the queue of commands.
+            unsent.writer().drain();
+            reply = call(request);
+        }
+        if (reply.getErrno() == 0 && !reply.getHasQuotas()) {
+            session.news().onNoQuotas(notices);
+        }
+        return reply;
+    }
+
+    private RoomReply call(RoomRequest.Builder request) {
+        return session.call(Rpcs.ROOM, id -> request.setSession(id).build());
+    }
+
+    /** Reserves the amount, or throws EDQUOT. */
+    Reservation reserve(Call call, Search search, Usage amount) {
+        ledger.onWanted(amount);
+        if (!QuotaLedger.isLarge(amount) || search.rooms(false).isEmpty()) {
+            return fromLedger(call, search, amount);
+        }
+        call.beforeWait();
+        long turn = awaitTurn();
+        try {
+            var _ = search.rooms(true);
+            Reservation room = fromLedger(call, search, amount);
+            return new Reservation(
+                    used -> {
+                        room.end(used);
+                        endTurn(turn);
+                    });
+        } catch (RuntimeException e) {
+            endTurn(turn);
+            throw e;
+        }
+    }
+
+    /** No allowance covers a large call. So the large calls of all mounts take turns. */
+    private long awaitTurn() {
+        long turn = ThreadLocalRandom.current().nextLong();
+        boolean _ =
+                Poll.until(
+                        Duration.ofNanos(TURN_WAIT_NS),
+                        Duration.ofNanos(TURN_PAUSE_NS),
+                        () -> askForTurn(turn, false));
+        return turn;
+    }
+
+    /** The server counts the call before the next turn begins. */
+    private void endTurn(long turn) {
+        if (session.isClosed()) {
+            return;
+        }
+        session.execute(
+                () -> {
+                    try {
+                        send(true, false);
+                        boolean _ = askForTurn(turn, true);
+                    } catch (FsException e) {
+                        LOG.debug("The turn ends by its time: {}", e.getMessage());
+                    }
+                });
+    }
+
+    private boolean askForTurn(long turn, boolean ends) {
+        var request = QuotaTurnRequest.newBuilder().setCall(turn).setEnds(ends);
+        return session.call(Rpcs.QUOTA_TURN, id -> request.setSession(id).build()).getGranted();
+    }
+
+    private Reservation fromLedger(Call call, Search search, Usage amount) {
+        boolean hasFreed = false;
+        for (int round = 0; ; round++) {
+            List<Room> rooms = search.rooms(round > 0);
+            if (rooms.isEmpty()) {
+                return Reservation.none();
+            }
+            if (ledger.tryReserve(rooms, amount, round < ROUNDS_MAX)) {
+                return new Reservation(used -> onEnded(search, rooms, amount, used));
+            }
+            call.beforeWait();
+            Room lacking = ledger.lacking(rooms, amount);
+            if (lacking != null
+                    && hasFreed
+                    && (round >= ROUNDS_MAX || ledger.surelyLacks(lacking, amount))) {
+                throw new FsException(
+                        Errno.EDQUOT,
+                        "the quota of " + lacking.account.describe() + " is exceeded");
+            }
+            hasFreed = lacking != null;
+            send(amount.blocks() > 0 && ledger.hasUnsentBlocks(rooms), hasFreed);
+        }
+    }
+
+    /** Sends in the background before the allowance is used up, so that programs seldom wait. */
+    private void onEnded(Search search, List<Room> rooms, Usage amount, boolean used) {
+        if (ledger.onEnded(rooms, amount, used)
+                && !session.isClosed()
+                && sendingAhead.compareAndSet(false, true)) {
+            session.execute(
+                    () -> {
+                        try {
+                            send(amount.blocks() > 0, false);
+                            var _ = search.rooms(true);
+                        } catch (FsException e) {
+                            LOG.debug("The usage is sent later: {}", e.getMessage());
+                        } finally {
+                            sendingAhead.set(false);
+                        }
+                    });
+        }
+    }
+
+    /** {@link UnsentUsage#send}. */
+    void send(boolean withSizes, boolean withRemoved) {
+        Map<Room, Usage> sending = ledger.beforeSending(withSizes);
+        unsent.send(withSizes, withRemoved);
+        ledger.onSent(sending);
+    }
+
+    /** This mount has moved an inode to other quotas. The command may still be in the queue. */
+    void onMoved(Attributes moved) {
+        lastMoved = moved.inode();
+        ledger.onMoved(moved);
+    }
+
+    /**
+     * A quota has changed. The ledger has nothing of what this mount added before, so the server
+     * must count that.
+     */
+    void onQuotaChange() {
+        ledger.forgetAnswers();
+        try {
+            send(true, false);
+        } finally {
+            ledger.forgetAnswers();
+        }
+    }
+}

@@ -1,0 +1,405 @@
+package org.keelfs.metadata.admin;
+
+import java.time.Instant;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.function.Function;
+import java.util.function.IntPredicate;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.keelfs.base.Clock;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Futures;
+import org.keelfs.base.Plural;
+import org.keelfs.metadata.heal.Healer;
+import org.keelfs.metadata.log.CallAnswers;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.nodes.NodeNames;
+import org.keelfs.metadata.nodes.NodeProbes;
+import org.keelfs.metadata.nodes.NodeTable;
+import org.keelfs.metadata.nodes.ReplicaCensus;
+import org.keelfs.metadata.placement.Candidate;
+import org.keelfs.metadata.transaction.PutNodeTransaction;
+import org.keelfs.model.ChunkId;
+import org.keelfs.model.NodeId;
+import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcRoutes;
+import org.keelfs.rpc.Rpcs;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.NodeRow;
+import org.keelfs.schema.VolumeRow;
+import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
+import org.keelfs.wire.proto.MetadataProto.NodeDuty;
+import org.keelfs.wire.proto.MetadataProto.NodeReply;
+import org.keelfs.wire.proto.MetadataProto.RemoveNodeRequest;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Orders of administrators about storage nodes. An order is refused if the cluster could not work
+ * after it. The decision first asks the nodes: heartbeats show a death only after some seconds. A
+ * silent node delays that, so the chunks are counted afterwards. Confined to the service's
+ * executor.
+ */
+public final class NodeAdminService {
+    private static final Logger LOG = LoggerFactory.getLogger(NodeAdminService.class);
+
+    private final MetadataLog log;
+    private final Executor executor;
+    private final Clock clock;
+    private final NodeTable nodes;
+    private final ReplicaCensus census;
+    private final NodeProbes probes;
+    private final Healer healer;
+
+    public NodeAdminService(
+            ServiceContext context,
+            NodeTable nodes,
+            ReplicaCensus census,
+            NodeProbes probes,
+            Healer healer) {
+        this.log = context.log();
+        this.executor = context.executor();
+        this.clock = context.clock();
+        this.nodes = nodes;
+        this.census = census;
+        this.probes = probes;
+        this.healer = healer;
+    }
+
+    /** Adds the calls that this service answers. */
+    public void addTo(RpcRoutes routes) {
+        routes.add(Rpcs.REMOVE_NODE, this::remove);
+        routes.add(Rpcs.CHANGE_NODE, this::change);
+    }
+
+    /** Removes a node whose store will not come back. */
+    private void remove(RpcRequest rpc, RemoveNodeRequest request) {
+        decide(
+                rpc,
+                !request.getForce(),
+                answering -> {
+                    NodeRow row = find(request.getNode(), request.getId());
+                    if (rpc.isCancelled()) {
+                        throw new FsException(Errno.ECANCELED, "the administrator has gone");
+                    }
+                    if (!request.getForce()) {
+                        Set<NodeId> staying = requireMajorities(row, answering);
+                        requireOtherNodes(row, _ -> true, "add a node first, or use --force");
+                        requireCurrent(row, staying);
+                    }
+                    long held = heldBy(row);
+                    LOG.warn(
+                            "{} is removed; {} there",
+                            NodeNames.in(nodes).of(row.id()),
+                            Plural.of(held, "chunk was", "chunks were"));
+                    return record(row.removed()).thenApply(_ -> about(row, held).build());
+                });
+    }
+
+    /** Drains a node, announces its maintenance, or ends both. Answers how many chunks it has. */
+    private void change(RpcRequest rpc, ChangeNodeRequest request) {
+        boolean asks = !request.getWaits() && request.getDuty() != NodeDuty.SERVES;
+        decide(
+                rpc,
+                asks,
+                answering -> {
+                    NodeRow before = find(request.getNode(), request.getId());
+                    NodeRow row = ordered(request, before, answering);
+                    NodeReply reply = about(row, heldBy(row)).setMessage(healer.needs()).build();
+                    if (row.equals(before)) {
+                        return CompletableFuture.completedFuture(reply);
+                    }
+                    LOG.info("{} {}", NodeNames.in(nodes).of(row.id()), duty(row));
+                    return record(row).thenApply(_ -> reply);
+                });
+    }
+
+    /**
+     * @param asks whether the order needs the nodes that answer
+     * @param order refuses by an FsException
+     */
+    private void decide(
+            RpcRequest rpc,
+            boolean asks,
+            Function<Set<NodeId>, CompletableFuture<NodeReply>> order) {
+        CompletableFuture<Set<NodeId>> answering =
+                asks ? probes.answering() : CompletableFuture.completedFuture(Set.of());
+        CallAnswers.send(
+                rpc,
+                answering
+                        .thenComposeAsync(this::afterCount, executor)
+                        .thenComposeAsync(order, executor)
+                        .exceptionallyCompose(NodeAdminService::refusal));
+    }
+
+    /** Completes when all present chunks have been counted. */
+    private CompletableFuture<Set<NodeId>> afterCount(Set<NodeId> answering) {
+        var counted = new CompletableFuture<Set<NodeId>>();
+        census.afterNextCount(_ -> counted.complete(answering));
+        return counted;
+    }
+
+    private static CompletableFuture<NodeReply> refusal(Throwable failure) {
+        if (!(Futures.cause(failure) instanceof FsException e)) {
+            return CompletableFuture.failedFuture(failure);
+        }
+        return CompletableFuture.completedFuture(
+                NodeReply.newBuilder()
+                        .setErrno(e.errno().number())
+                        .setMessage(String.valueOf(e.getMessage()))
+                        .build());
+    }
+
+    private CompletableFuture<NodeRow> record(NodeRow row) {
+        nodes.update(row);
+        return log.submitSynced(new PutNodeTransaction(row));
+    }
+
+    private long heldBy(NodeRow row) {
+        return census.lossOf(row.id(), Set.of()).held() + census.packs().heldBy(row.id());
+    }
+
+    /** The node's row after this order. */
+    private NodeRow ordered(ChangeNodeRequest request, NodeRow before, Set<NodeId> answering) {
+        if (request.getWaits()) {
+            if (!before.draining()) {
+                throw new FsException(Errno.ECANCELED, before.name() + " is not drained any more");
+            }
+            return before;
+        }
+        if (request.getDuty() == NodeDuty.MAINTAINED) {
+            if (!request.getForce()) {
+                if (before.draining()) {
+                    throw new FsException(
+                            Errno.EBUSY,
+                            before.name() + " is being drained; --force ends the drain");
+                }
+                Set<NodeId> staying = requireMajorities(before, answering);
+                if (answering.contains(before.id())) {
+                    requireCurrent(before, staying);
+                }
+            }
+            return before.maintainedUntil(nowMs() + request.getMaintenanceMs());
+        }
+        if (request.getDuty() != NodeDuty.DRAINED) {
+            return before.serving();
+        }
+        int by =
+                request.getReplacement().isEmpty()
+                        ? 0
+                        : replacement(request.getReplacement(), before);
+        // For a drain that is under way, the command only waits.
+        if (!before.draining()) {
+            requireTargets(before, answering);
+        }
+        return before.drainedTo(by);
+    }
+
+    /**
+     * A node under maintenance may be switched off at any moment, so it does not count. Returns the
+     * nodes that do.
+     */
+    private Set<NodeId> requireMajorities(NodeRow leaving, Set<NodeId> answering) {
+        Set<NodeId> staying =
+                others(leaving)
+                        .filter(row -> row.maintainedUntilMs() <= nowMs())
+                        .map(NodeRow::id)
+                        .filter(answering::contains)
+                        .collect(Collectors.toUnmodifiableSet());
+        String absent =
+                others(leaving)
+                        .filter(row -> !staying.contains(row.id()))
+                        .map(NodeRow::name)
+                        .limit(8)
+                        .collect(Collectors.joining(", "));
+        String why =
+                (absent.isEmpty() ? "" : " (not answering or under maintenance: " + absent + ")")
+                        + "; use --force to override";
+        var loss = census.lossOf(leaving.id(), staying);
+        if (loss.withoutMajority() > 0) {
+            throw new FsException(
+                    Errno.EBUSY,
+                    "without %s, %s could not be used%s%s"
+                            .formatted(
+                                    leaving.name(),
+                                    Plural.of(loss.withoutMajority(), "chunk"),
+                                    loss.lost() == 0
+                                            ? ""
+                                            : ", and "
+                                                    + Plural.of(loss.lost(), "has", "have")
+                                                    + " no other replica",
+                                    why));
+        }
+        long unreadable = census.packs().unreadableWithout(leaving.id(), staying);
+        if (unreadable > 0) {
+            throw new FsException(
+                    Errno.EBUSY,
+                    "without %s, %s would have too few fragments to be read%s"
+                            .formatted(leaving.name(), Plural.of(unreadable, "pack"), why));
+        }
+        if (answering.contains(leaving.id())) {
+            requireVolumes(leaving, replicas -> staying.size() > replicas / 2, why);
+        }
+        return staying;
+    }
+
+    /**
+     * Programs would wait while a seal brings the missed writes. EAGAIN: the command asks again.
+     */
+    private void requireCurrent(NodeRow leaving, Set<NodeId> staying) {
+        Predicate<ChunkId> shared =
+                id ->
+                        log.read(
+                                tables ->
+                                        tables.chunk(id) instanceof ChunkRow row
+                                                && row.replicas().contains(leaving.id()));
+        Set<NodeId> behind =
+                nodes.all().stream()
+                        .filter(node -> node.mayBeBehind(shared))
+                        .map(node -> node.row().id())
+                        .filter(staying::contains)
+                        .collect(Collectors.toCollection(TreeSet::new));
+        Set<NodeId> current = new HashSet<>(staying);
+        current.removeAll(behind);
+        if (census.lossOf(leaving.id(), current).withoutMajority() > 0) {
+            String obstacle =
+                    healer.bytesPerSecond() == 0
+                            ? ", but healing is paused"
+                            : behind.stream().anyMatch(nodes::isFull) ? ", but a disk is full" : "";
+            throw new FsException(
+                    obstacle.isEmpty() ? Errno.EAGAIN : Errno.EBUSY,
+                    "%s must catch up before %s leaves%s; see keelfs status, or use --force to override"
+                            .formatted(
+                                    NodeNames.in(nodes).of(behind.stream().limit(8).toList()),
+                                    leaving.name(),
+                                    obstacle));
+        }
+    }
+
+    private void requireTargets(NodeRow drained, Set<NodeId> answering) {
+        requireOtherNodes(drained, row -> !row.draining(), "add a node first");
+        Set<NodeId> targets =
+                nodes.candidates(clock.nanoTime()).stream()
+                        .filter(Candidate::hasRoom)
+                        .map(Candidate::node)
+                        .filter(answering::contains)
+                        .collect(Collectors.toUnmodifiableSet());
+        long stuck = census.withoutTarget(drained.id(), targets);
+        if (stuck > 0) {
+            throw new FsException(
+                    Errno.EBUSY,
+                    "no live node with free space can take %s of %s: add a node first"
+                            .formatted(Plural.of(stuck, "chunk"), drained.name()));
+        }
+        long fragments = census.packs().withoutTarget(drained.id(), targets);
+        if (fragments > 0) {
+            throw new FsException(
+                    Errno.EBUSY,
+                    "no other node or host with free space can take %s of %s: add a node first"
+                            .formatted(Plural.of(fragments, "fragment"), drained.name()));
+        }
+    }
+
+    private void requireOtherNodes(NodeRow leaving, Predicate<NodeRow> counts, String advice) {
+        long left = names(others(leaving).filter(counts));
+        requireVolumes(leaving, replicas -> left >= replicas, ": " + advice);
+    }
+
+    /** A volume that has too few nodes already does not stop an order. */
+    private void requireVolumes(NodeRow leaving, IntPredicate works, String advice) {
+        long all = names(rows());
+        for (VolumeRow volume : log.read(tables -> tables.volumes())) {
+            if (volume.replicas() <= all && !works.test(volume.replicas())) {
+                throw new FsException(
+                        Errno.EBUSY,
+                        "without %s, no new file of volume %s could get its %s%s"
+                                .formatted(
+                                        leaving.name(),
+                                        volume.name(),
+                                        Plural.of(volume.replicas(), "replica"),
+                                        advice));
+            }
+        }
+    }
+
+    /** Two replicas of a chunk never share a certificate. */
+    private static long names(Stream<NodeRow> rows) {
+        return rows.map(NodeRow::name).distinct().count();
+    }
+
+    private Stream<NodeRow> rows() {
+        return nodes.all().stream().map(NodeTable.Node::row).filter(row -> !row.gone());
+    }
+
+    private Stream<NodeRow> others(NodeRow but) {
+        return rows().filter(row -> !row.id().equals(but.id()));
+    }
+
+    private long nowMs() {
+        return clock.wallNs() / 1_000_000;
+    }
+
+    /** The node with this number, or else with this name. Node 1 may be named node2. */
+    private NodeRow find(String name, int id) {
+        if (id != 0) {
+            return rows().filter(row -> row.id().value() == id)
+                    .findFirst()
+                    .orElseThrow(
+                            () -> new FsException(Errno.ENOENT, "there is no node with ID " + id));
+        }
+        List<NodeRow> stores = storesOf(name);
+        if (stores.size() > 1) {
+            List<Integer> ids = stores.stream().map(row -> row.id().value()).toList();
+            throw new FsException(
+                    Errno.EINVAL,
+                    "%s has several stores: give --id with one of %s".formatted(name, ids));
+        }
+        return stores.getFirst();
+    }
+
+    /** The number of the newest store with this name. It may replace an older one of its name. */
+    private int replacement(String name, NodeRow replaced) {
+        NodeId by = storesOf(name).getLast().id();
+        if (by.equals(replaced.id())) {
+            throw new FsException(Errno.EINVAL, replaced.name() + " cannot replace itself");
+        }
+        return by.value();
+    }
+
+    /** One or more stores, the oldest first. */
+    private List<NodeRow> storesOf(String name) {
+        List<NodeRow> stores = rows().filter(row -> row.name().equals(name)).toList();
+        if (stores.isEmpty()) {
+            String hint =
+                    name.matches("[0-9]+")
+                            ? "; for the node with this number say --id " + name
+                            : "";
+            throw new FsException(Errno.ENOENT, "there is no node named " + name + hint);
+        }
+        return stores;
+    }
+
+    private static String duty(NodeRow row) {
+        if (row.draining()) {
+            return "is being drained";
+        }
+        return row.maintainedUntilMs() > 0
+                ? "is under maintenance until " + Instant.ofEpochMilli(row.maintainedUntilMs())
+                : "serves as usual";
+    }
+
+    private static NodeReply.Builder about(NodeRow row, long chunks) {
+        return NodeReply.newBuilder()
+                .setNode(row.id().value())
+                .setName(row.name())
+                .setChunks(chunks);
+    }
+}

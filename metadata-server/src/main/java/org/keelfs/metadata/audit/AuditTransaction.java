@@ -1,0 +1,112 @@
+package org.keelfs.metadata.audit;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.audit.AuditChains;
+import org.keelfs.audit.AuditPaths;
+import org.keelfs.audit.AuditStamp;
+import org.keelfs.metadata.log.Transaction;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
+import org.keelfs.schema.Tables;
+import org.keelfs.wire.proto.AuditProto.AuditEvent;
+import org.keelfs.wire.proto.AuditProto.AuditRecord;
+
+/** The commands that write to the audit log, beside those of the namespace. */
+sealed interface AuditTransaction extends Transaction<Boolean> {
+    /** A server begins to lead. */
+    record Begin(long limitBytes, long nowMs) implements AuditTransaction {
+        @Override
+        public Boolean apply(Tables tables) {
+            new AuditChains(tables.audit()).begin(limitBytes, nowMs);
+            return true;
+        }
+    }
+
+    /** Entries are missing or changed. */
+    record Gap(String action, String text, long nowMs) implements AuditTransaction {
+        @Override
+        public Boolean apply(Tables tables) {
+            new AuditChains(tables.audit()).appendGap(action, text, nowMs);
+            return true;
+        }
+    }
+
+    /**
+     * An event whose path is still to be found.
+     *
+     * @param volume of the event's inode
+     * @param name not null: the inode is the directory of this name
+     */
+    record Pending(AuditEvent event, int volume, @Nullable Name name) {}
+
+    /** Events of one holder. */
+    record Append(AuditStamp stamp, List<Pending> pending) implements AuditTransaction {
+        /**
+         * Rows that one record reads for its paths, bytes. Further events get only their inode
+         * numbers.
+         */
+        private static final int READ_BYTES_MAX = 8 << 20;
+
+        /**
+         * The paths of removed files are searched in this many of the latest records and events.
+         */
+        private static final int LATEST_RECORDS = 256;
+
+        private static final int LATEST_EVENTS = 8_192;
+
+        @Override
+        public Boolean apply(Tables tables) {
+            var chains = new AuditChains(tables.audit());
+            Map<Integer, AuditPaths> volumes = new HashMap<>();
+            Map<Long, String> removed = null;
+            List<AuditEvent> events = new ArrayList<>();
+            for (Pending each : pending) {
+                if (each.event().getInode() == 0 || tables.heldBytes() > READ_BYTES_MAX) {
+                    events.add(each.event());
+                    continue;
+                }
+                AuditPaths paths =
+                        volumes.computeIfAbsent(
+                                each.volume(), volume -> new AuditPaths(tables, volume));
+                var inode = new InodeId(each.event().getInode());
+                Name name = each.name();
+                String path = name == null ? paths.of(inode) : paths.of(inode, name);
+                if (path.equals(AuditPaths.unknown(inode))) {
+                    removed = removed == null ? latelyRemoved(chains) : removed;
+                    path = removed.getOrDefault(inode.value(), path);
+                }
+                events.add(
+                        each.event().toBuilder()
+                                .setPath(path)
+                                .setInode(name == null ? inode.value() : 0)
+                                .build());
+            }
+            chains.append(stamp, 0, events);
+            return true;
+        }
+
+        /** A file may be removed between its open and the report of the open. */
+        private static Map<Long, String> latelyRemoved(AuditChains chains) {
+            Map<Long, String> paths = new HashMap<>();
+            long last = chains.lastNumber();
+            int seen = 0;
+            for (long number = last;
+                    number > Math.max(0, last - LATEST_RECORDS) && seen < LATEST_EVENTS;
+                    number--) {
+                AuditRecord record = chains.record(number);
+                for (AuditEvent event :
+                        record == null ? List.<AuditEvent>of() : record.getEventsList()) {
+                    seen++;
+                    if (event.getAction().equals("unlink") && event.getErrno() == 0) {
+                        paths.putIfAbsent(event.getInode(), event.getPath());
+                    }
+                }
+            }
+            return paths;
+        }
+    }
+}

@@ -1,8 +1,0 @@
-/**
- * Changes of the tables that belong to no single feature: sessions, chunks and nodes. Each one
- * applies all or nothing.
- */
-@NullMarked
-package org.keelfs.metadata.command;
-
-import org.jspecify.annotations.NullMarked;

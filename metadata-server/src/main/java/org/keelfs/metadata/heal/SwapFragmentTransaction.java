@@ -1,0 +1,16 @@
+package org.keelfs.metadata.heal;
+
+import org.keelfs.layout.FragmentSwap;
+import org.keelfs.layout.FragmentSwaps;
+import org.keelfs.metadata.log.Transaction;
+import org.keelfs.schema.Tables;
+
+/** {@link FragmentSwaps#commit}. Answers the id of the pack. */
+public record SwapFragmentTransaction(FragmentSwaps rules, FragmentSwap swap, byte[] sha256)
+        implements Transaction<Long> {
+    @Override
+    public Long apply(Tables tables) {
+        rules.commit(tables, swap, sha256);
+        return swap.pack();
+    }
+}

@@ -1,0 +1,17 @@
+package org.keelfs.metadata.pack;
+
+import java.util.List;
+import org.keelfs.layout.PackDraft;
+import org.keelfs.layout.PackRules;
+import org.keelfs.metadata.log.Transaction;
+import org.keelfs.schema.Tables;
+
+/** {@link PackRules#commit}. Answers the id of the pack. */
+public record CommitPackTransaction(PackRules rules, PackDraft draft, List<byte[]> hashes)
+        implements Transaction<Long> {
+    @Override
+    public Long apply(Tables tables) {
+        rules.commit(tables, draft, hashes);
+        return draft.pack().id();
+    }
+}

@@ -1,0 +1,97 @@
+package org.keelfs.metadata.people;
+
+import com.google.protobuf.ByteString;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
+import java.util.SequencedMap;
+import java.util.Set;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.metadata.log.Transaction;
+import org.keelfs.schema.LoginRow;
+import org.keelfs.schema.PersonRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.security.tls.PeerIdentity;
+import org.keelfs.security.tls.Role;
+import org.keelfs.wire.proto.MetadataProto.LoginRequest;
+
+/**
+ * Records a login, and the new password and wallet that it may bring. EACCES for a disabled user.
+ *
+ * @param checked the hash that the caller has shown a proof of
+ * @param nowMs milliseconds since 1970
+ */
+public record LoginTransaction(LoginRequest request, byte[] checked, long nowMs)
+        implements Transaction<LoginTransaction.LoggedIn> {
+    /** Recovery codes of one user that work. Each reset of her password can add one. */
+    private static final int COPIES_MAX = 8;
+
+    /**
+     * @param holder for her certificate
+     * @param hasPassword false: she has shown her token, and has set no password yet
+     * @param otherCopy the recovery copy that she has asked for, or empty
+     */
+    public record LoggedIn(
+            PeerIdentity holder, byte[] wallet, boolean hasPassword, ByteString otherCopy) {}
+
+    @Override
+    public LoggedIn apply(Tables tables) {
+        String name = request.getName();
+        PersonRow person = tables.people().person(name);
+        LoginRow login = tables.people().login(name);
+        if (person == null || login == null || !Arrays.equals(login.proofHash(), checked)) {
+            throw new FsException(Errno.EACCES, "the password has changed meanwhile");
+        }
+        if (new Accounts(tables).isDisabled(person)) {
+            throw new FsException(Errno.EACCES, "the user '" + name + "' is disabled");
+        }
+        long issuedMs = Math.max(nowMs, person.enabledMs());
+        LoginRow next = changed(login, Math.max(issuedMs, login.issuedMs()));
+        tables.people().putLogin(name, next);
+        var holder =
+                new PeerIdentity(
+                        Role.PERSON,
+                        PeerIdentity.nameOfPerson(name),
+                        "",
+                        issuedMs,
+                        Set.of(),
+                        person.account());
+        return new LoggedIn(
+                holder,
+                next.wallet(),
+                next.tokenUntilMs() == 0,
+                next.copies().getOrDefault(request.getOtherCopy(), ByteString.EMPTY));
+    }
+
+    private LoginRow changed(LoginRow login, long issuedMs) {
+        byte[] wallet = request.getNewWallet().toByteArray();
+        if (request.getNewProof().isEmpty()) {
+            return new LoginRow(
+                    login.proofHash(),
+                    login.wallet(),
+                    login.tokenUntilMs(),
+                    issuedMs,
+                    login.copies());
+        }
+        // A repeated request finds its own wallet.
+        if (!Arrays.equals(login.wallet(), request.getOldWallet().toByteArray())
+                && !Arrays.equals(login.wallet(), wallet)) {
+            throw new FsException(
+                    Errno.EACCES, "the wallet has changed meanwhile: run the command again");
+        }
+        return new LoginRow(
+                Accounts.hashOf(request.getNewProof()), wallet, 0, issuedMs, changedCopies(login));
+    }
+
+    private SequencedMap<ByteString, ByteString> changedCopies(LoginRow login) {
+        var copies = new LinkedHashMap<>(login.copies());
+
+        if (request.hasNewCopy()) {
+            copies.putLast(request.getNewCopy().getId(), request.getNewCopy().getWallet());
+        }
+        if (copies.size() > COPIES_MAX) {
+            var _ = copies.pollFirstEntry();
+        }
+        return copies;
+    }
+}

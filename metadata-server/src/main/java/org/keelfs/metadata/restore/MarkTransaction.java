@@ -1,0 +1,25 @@
+package org.keelfs.metadata.restore;
+
+import org.keelfs.audit.AuditChains;
+import org.keelfs.metadata.log.Transaction;
+import org.keelfs.schema.Tables;
+import org.keelfs.wire.proto.MetadataProto.LogMark;
+
+/**
+ * Records that nodes are told of a log position. Answers the mark, not yet signed.
+ *
+ * @param start random id of this start of the server
+ */
+public record MarkTransaction(long start, long position) implements Transaction<LogMark> {
+    @Override
+    public LogMark apply(Tables tables) {
+        tables.putMarkedPosition(start, position);
+        return LogMark.newBuilder()
+                .setStart(start)
+                .setPosition(position)
+                .addAllCounters(JumpTransaction.counters(tables))
+                .addAllAudit(new AuditChains(tables.audit()).points())
+                .setNodes((int) tables.nodes().stream().filter(node -> !node.gone()).count())
+                .build();
+    }
+}

@@ -1,0 +1,80 @@
+package org.keelfs.metadata.snapshot;
+
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
+import java.util.List;
+import java.util.Locale;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.metadata.log.Transaction;
+import org.keelfs.model.InodeId;
+import org.keelfs.schema.SnapshotRow;
+import org.keelfs.schema.Tables;
+
+/**
+ * Records a snapshot. No mount may begin a write in an epoch from before this record.
+ *
+ * @param row its number was drawn before. An empty name stands for the time in UTC
+ */
+public record CreateSnapshotTransaction(SnapshotRow row) implements Transaction<SnapshotRow> {
+    /** Shells, tar, scp and rsync take such a name as it is. */
+    private static final String NAMES = "[A-Za-z0-9][A-Za-z0-9._+-]{0,63}";
+
+    private static final DateTimeFormatter TIME =
+            DateTimeFormatter.ofPattern("uuuu-MM-dd-HHmmss", Locale.ROOT).withZone(ZoneOffset.UTC);
+
+    /** Throws unless the volume can get a snapshot of this name now. Returns the names in use. */
+    static List<String> check(Tables tables, int volume, String name) {
+        FsException.require(
+                name.isEmpty() || name.matches(NAMES),
+                Errno.EINVAL,
+                "a snapshot's name has up to 64 letters, digits, '.', '+', '-' and '_', and begins with a letter or digit");
+        FsException.require(
+                tables.volume(volume) != null && tables.removedVolumes().get(volume) == null,
+                Errno.ENOENT,
+                "the volume is removed");
+        List<SnapshotRow> all = tables.snapshots().of(volume);
+        List<String> names =
+                all.stream().filter(each -> !each.deleting()).map(SnapshotRow::name).toList();
+        FsException.require(
+                !names.contains(name), Errno.EEXIST, "the snapshot '" + name + "' exists");
+        FsException.require(
+                names.size() < SnapshotRow.COUNT_MAX,
+                Errno.ENOSPC,
+                "a volume has up to " + SnapshotRow.COUNT_MAX + " snapshots: delete one");
+        FsException.require(
+                all.size() < 2 * SnapshotRow.COUNT_MAX,
+                Errno.EBUSY,
+                "too many snapshots are being deleted: try again later");
+        return names;
+    }
+
+    @Override
+    public SnapshotRow apply(Tables tables) {
+        List<String> taken = check(tables, row.volume(), row.name());
+        FsException.require(
+                row.number() <= InodeId.SNAPSHOT_MAX,
+                Errno.ENOSPC,
+                "the volume has used all numbers of snapshots");
+        String first =
+                row.name().isEmpty()
+                        ? TIME.format(Instant.ofEpochMilli(row.createdMs()))
+                        : row.name();
+        String name = first;
+        for (int i = 2; taken.contains(name); i++) {
+            name = first + "." + i;
+        }
+        var named =
+                new SnapshotRow(
+                        row.volume(),
+                        row.number(),
+                        name,
+                        row.createdMs(),
+                        false,
+                        row.scheduled(),
+                        row.call());
+        tables.snapshots().add(named);
+        return named;
+    }
+}

@@ -1,0 +1,26 @@
+package org.keelfs.metadata.transaction;
+
+import org.keelfs.metadata.log.MetadataGroup;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.Transaction;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.MetadataFormat;
+import org.keelfs.schema.Tables;
+
+/** Allows rows of the newest format, for good. */
+public record RaiseFormatTransaction() implements Transaction<Boolean> {
+    /** Submits the command if it is due, and all members read the newest format. */
+    public static void submitIfDue(MetadataLog log, MetadataGroup group) {
+        if (!log.read(MetadataFormat::isNewest)
+                && group.status().stream()
+                        .allMatch(member -> member.getFormat() >= MetadataFormat.NEWEST)) {
+            var _ = log.submit(new RaiseFormatTransaction());
+        }
+    }
+
+    @Override
+    public Boolean apply(Tables tables) {
+        tables.putCounter(Counter.FORMAT, MetadataFormat.NEWEST);
+        return true;
+    }
+}

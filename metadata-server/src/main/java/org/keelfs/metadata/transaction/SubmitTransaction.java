@@ -1,0 +1,198 @@
+package org.keelfs.metadata.transaction;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.access.CommandGate;
+import org.keelfs.audit.AuditStamp;
+import org.keelfs.audit.CommandTrail;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Invariant;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.Submitted;
+import org.keelfs.metadata.log.Transaction;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.SessionId;
+import org.keelfs.namespace.CommandQueue;
+import org.keelfs.namespace.CreateCommand;
+import org.keelfs.namespace.EarlyChunks;
+import org.keelfs.namespace.IssuedCommand;
+import org.keelfs.namespace.Origin;
+import org.keelfs.namespace.Replay;
+import org.keelfs.schema.InodePool;
+import org.keelfs.schema.SessionRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.wire.CommandCodec;
+import org.keelfs.wire.proto.MetadataProto.CommandResult;
+
+/**
+ * A batch of namespace commands of one session. Each is applied exactly once: one write stores its
+ * answer and its effect, and a repeated sequence number gets the stored answer. The batches of a
+ * session may come in any order. Refused with ESTALE when the session is not open.
+ *
+ * @param session that submits
+ * @param firstSequence of the first command, from 1
+ * @param commands up to {@link CommandQueue#BATCH_COMMANDS_MAX}
+ * @param acknowledgedSequence the client has all answers up to here, so they are deleted
+ * @param stamp for the audit log, which gets the commands in the same write
+ * @param dropped in a {@link Replay}: the earlier commands of the batch that have failed. Else null
+ */
+public record SubmitTransaction(
+        SessionId session,
+        long firstSequence,
+        List<IssuedCommand> commands,
+        long acknowledgedSequence,
+        AuditStamp stamp,
+        CommandObserver observer,
+        @Nullable List<IssuedCommand> dropped)
+        implements Transaction<List<CommandResult>> {
+    /**
+     * Answers that one record deletes. A command that waited for long can keep a great many. Each
+     * record deletes more than it adds.
+     */
+    private static final int FORGOTTEN_MAX = 4 * CommandQueue.BATCH_COMMANDS_MAX;
+
+    /**
+     * Rows that one record reads and writes, bytes. A short command may touch long rows: each new
+     * directory inherits up to 128 kB of access control lists.
+     */
+    private static final int RECORD_BYTES = 4 << 20;
+
+    public SubmitTransaction {
+        commands = List.copyOf(commands);
+    }
+
+    /** A batch that nobody watches. */
+    public SubmitTransaction(
+            SessionId session,
+            long firstSequence,
+            List<IssuedCommand> commands,
+            long acknowledgedSequence,
+            AuditStamp stamp) {
+        this(
+                session,
+                firstSequence,
+                commands,
+                acknowledgedSequence,
+                stamp,
+                CommandObserver.NONE,
+                null);
+    }
+
+    /** Submits all commands: in one record, or in several if their rows are very long. */
+    public CompletableFuture<Submitted<List<CommandResult>>> submitTo(MetadataLog log) {
+        var results = new ArrayList<CommandResult>();
+        CompletableFuture<Submitted<List<CommandResult>>> last = log.submit(this);
+        // A loop: one stage for each of a thousand records could overflow the stack.
+        while (last.state() == Future.State.SUCCESS) {
+            Submitted<List<CommandResult>> done = last.resultNow();
+            results.addAll(done.result());
+            if (results.size() == commands.size()) {
+                return CompletableFuture.completedFuture(new Submitted<>(results, done.position()));
+            }
+            List<IssuedCommand> rest = commands.subList(results.size(), commands.size());
+            last =
+                    log.submit(
+                            new SubmitTransaction(
+                                    session,
+                                    firstSequence + results.size(),
+                                    rest,
+                                    acknowledgedSequence,
+                                    stamp,
+                                    observer,
+                                    dropped == null ? null : failed(results)));
+        }
+        Invariant.check(last.isDone(), "the log applies a command at once");
+        return last;
+    }
+
+    private List<IssuedCommand> failed(List<CommandResult> results) {
+        return IntStream.range(0, results.size())
+                .filter(i -> results.get(i).getErrno() != 0)
+                .mapToObj(commands::get)
+                .toList();
+    }
+
+    /** Answers in the order of the commands, without leases. A full record ends the list early. */
+    @Override
+    public List<CommandResult> apply(Tables tables) {
+        SessionRow row = tables.session(session);
+        if (row == null || row.state() != SessionRow.State.OPEN) {
+            throw new FsException(Errno.ESTALE, "session " + session + " is not open");
+        }
+        if (firstSequence < 1 || commands.size() > CommandQueue.BATCH_COMMANDS_MAX) {
+            throw new FsException(Errno.EINVAL, "bad batch of session " + session);
+        }
+        List<CommandResult> results = new ArrayList<>(commands.size());
+        long sequence = firstSequence;
+        var trail = new CommandTrail(tables, row);
+        Replay replay = dropped == null ? null : Replay.after(dropped);
+        for (IssuedCommand issued : commands) {
+            boolean admitted = replay == null || replay.admits(issued.command());
+            results.add(
+                    answer(
+                            tables,
+                            row,
+                            sequence++,
+                            admitted ? issued : issued.withRefusal(Errno.EIO),
+                            trail));
+            if (replay != null && results.getLast().getErrno() != 0) {
+                replay.onFailed(issued.command());
+                if (issued.command() instanceof CreateCommand create) {
+                    EarlyChunks.abandon(tables, session, new InodeId(create.inode()));
+                }
+            }
+            if (tables.heldBytes() >= RECORD_BYTES) {
+                break;
+            }
+        }
+        trail.append(stamp);
+        long acknowledged =
+                Math.clamp(
+                        acknowledgedSequence,
+                        row.acknowledgedSequence(),
+                        row.acknowledgedSequence() + FORGOTTEN_MAX);
+        long answered = Math.max(row.answeredSequence(), sequence - 1);
+        long forgetEnd = Math.min(acknowledged, answered) + 1;
+        if (forgetEnd > row.acknowledgedSequence() + 1) {
+            var _ =
+                    tables.deleteReplies(
+                            session, row.acknowledgedSequence() + 1, forgetEnd, FORGOTTEN_MAX);
+        }
+        // Read again: the commands may have used inode numbers.
+        SessionRow now = tables.session(session);
+        InodePool pool = (now == null ? row : now).pool();
+        InodePool refilled = pool.equals(row.pool()) ? pool : pool.refilled(tables);
+        tables.putSession(row.withPool(refilled).withSequences(answered, acknowledged));
+        return results;
+    }
+
+    private CommandResult answer(
+            Tables tables,
+            SessionRow row,
+            long sequence,
+            IssuedCommand issued,
+            CommandTrail trail) {
+        if (sequence <= row.acknowledgedSequence()) {
+            return CommandResult.getDefaultInstance();
+        }
+        if (sequence <= row.answeredSequence()) {
+            byte[] recorded = tables.reply(session, sequence);
+            if (recorded != null) {
+                return CommandCodec.parseResult(recorded);
+            }
+        }
+        trail.before(issued);
+        Origin origin = new Origin(session, row.volume(), issued.caller(), issued.timeNs());
+        CommandResult result =
+                CommandCodec.encode(CommandGate.run(tables, row.rights(), issued, origin));
+        trail.after(issued, result);
+        observer.onCommand(tables, row.rights(), issued, result);
+        tables.putReply(session, sequence, result.toByteArray());
+        return result;
+    }
+}
