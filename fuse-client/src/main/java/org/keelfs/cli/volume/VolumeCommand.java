@@ -133,7 +133,7 @@ public final class VolumeCommand {
     }
 
     /**
-     * Makes the volume {@link #ClientSettings.MAIN_VOLUME}, unless it exists. The volume belongs to
+     * Makes the volume {@link ClientSettings#MAIN_VOLUME}, unless it exists. The volume belongs to
      * the user of this process.
      *
      * @param password made if it is missing, but only for a new volume: it would open no other

@@ -8,6 +8,7 @@ import java.lang.foreign.MemoryLayout;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.lang.invoke.MethodHandle;
+import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
@@ -39,7 +40,9 @@ final class LocalFiles {
 
     private static final int O_NONBLOCK = 0x800;
     private static final int O_NOFOLLOW =
-            "aarch64".equals(System.getProperty("os.arch")) ? 0x8000 : 0x20000;
+            "aarch64".equals(ManagementFactory.getOperatingSystemMXBean().getArch())
+                    ? 0x8000
+                    : 0x20000;
     private static final int AT_SYMLINK_NOFOLLOW = 0x100;
     private static final int AT_EMPTY_PATH = 0x1000;
     private static final int STATX_BASIC_STATS = 0x7ff;

@@ -97,6 +97,9 @@ final class ArchitectureTest {
                 if (machine.endsWith(".replication..")) {
                     allowed.add("tables.."); // The replicated log carries encoded rows.
                 }
+                if (machine.endsWith(".layout..")) {
+                    allowed.add("access"); // A new chunk needs quota.
+                }
                 uses(machine.substring(ROOT.length()), allowed.toArray(String[]::new));
             }
         }
