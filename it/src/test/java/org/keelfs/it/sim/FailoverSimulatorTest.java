@@ -55,6 +55,7 @@ class FailoverSimulatorTest {
         assertTrue(counts.twoLeaders > seeds && counts.deposedCalls > seeds, seen);
         assertTrue(counts.lostEntries > seeds && counts.lateEntries > seeds / 4, seen);
         assertTrue(counts.commands > 50L * seeds && counts.drops > 20L * seeds, seen);
+        assertTrue(counts.snapshots > seeds / 2, seen);
     }
 
     @Test

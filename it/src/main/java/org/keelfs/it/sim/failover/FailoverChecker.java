@@ -35,6 +35,7 @@ import org.keelfs.wire.proto.MetadataProto.Layout;
 final class FailoverChecker {
     private final Map<String, SimFile> files = new LinkedHashMap<>();
     private final Map<Long, SimFile> fileOfChunk = new HashMap<>();
+    private final Map<Long, Long> indexOfChunk = new HashMap<>();
     private final Map<Drawn, String> uses = new HashMap<>();
 
     /** Digests of the tables that a leader had after a whole record. */
@@ -46,6 +47,7 @@ final class FailoverChecker {
     private FailoverRun.@Nullable Violation violation;
     private int fileCount;
     private boolean restored;
+    private boolean hasSnapshots;
 
     private record Drawn(String kind, long number) {}
 
@@ -65,6 +67,15 @@ final class FailoverChecker {
         var file = new SimFile("file" + ++fileCount);
         files.put(file.name, file);
         return file;
+    }
+
+    /** From now on a writer may get a copy of a chunk, which has a higher number. */
+    void onSnapshotBegun() {
+        hasSnapshots = true;
+    }
+
+    private boolean isCopy(long chunk, SimFile.Given earlier) {
+        return hasSnapshots && chunk > earlier.chunk();
     }
 
     @Nullable SimFile fileOf(long inode) {
@@ -138,9 +149,10 @@ final class FailoverChecker {
         onNumber("chunk", chunk, file.name + " at " + index);
         onNumber("epoch", layout.getEpoch(), users + " of chunk " + chunk);
         fileOfChunk.put(chunk, file);
+        indexOfChunk.put(chunk, index);
         SimFile.Given before = file.chunks.get(index);
         require(
-                before == null || before.chunk() == chunk,
+                before == null || before.chunk() == chunk || isCopy(chunk, before),
                 NOTHING_ANSWERED_IS_LOST,
                 () -> "%s had %s, and has chunk %d now".formatted(file, before, chunk));
         if (before == null || before.epoch() < layout.getEpoch()) {
@@ -157,11 +169,20 @@ final class FailoverChecker {
     /** A node drops its replica. */
     void onDrop(String node, long chunk, Tables committed) {
         SimFile file = fileOfChunk.get(chunk);
-        boolean wanted = file != null && file.stage == Stage.CREATED;
+        boolean wanted =
+                file != null && file.stage == Stage.CREATED && !isReplaced(file, chunk, committed);
         require(
                 !wanted && committed.chunk(new ChunkId(chunk)) == null,
                 LIVE_CHUNKS_STAY,
                 () -> "%s drops chunk %d of %s".formatted(node, chunk, file));
+    }
+
+    /** Whether the committed map of a file has a copy in the place of this chunk. */
+    private boolean isReplaced(SimFile file, long chunk, Tables committed) {
+        return hasSnapshots
+                && committed.chunkAt(new InodeId(file.inode), indexOfChunk.getOrDefault(chunk, 0L))
+                        instanceof ChunkId now
+                && now.value() > chunk;
     }
 
     /** A leader has applied a whole record to its layers. */
@@ -231,7 +252,8 @@ final class FailoverChecker {
                     ChunkRow chunk = id == null ? null : tables.chunk(id);
                     require(
                             chunk != null
-                                    && chunk.id().value() == given.chunk()
+                                    && (chunk.id().value() == given.chunk()
+                                            || isCopy(chunk.id().value(), given))
                                     && chunk.epoch() >= given.epoch(),
                             NOTHING_ANSWERED_IS_LOST,
                             () -> "the tables lack %s of %s".formatted(given, file));

@@ -19,6 +19,7 @@ public final class FailoverCounts {
 
     public long commands;
     public long drops;
+    public long snapshots;
     public long lostSessions;
     public long resumptions;
 
@@ -37,6 +38,7 @@ public final class FailoverCounts {
         lateEntries += other.lateEntries;
         commands += other.commands;
         drops += other.drops;
+        snapshots += other.snapshots;
         lostSessions += other.lostSessions;
         resumptions += other.resumptions;
         lateWrites += other.lateWrites;
@@ -47,7 +49,7 @@ public final class FailoverCounts {
     public String toString() {
         return ("%d failovers, %d with two leaders, %d calls taken by a deposed leader, %d entries lost,"
                         + " %d left to the next leader, %d commands, %d dropped replicas, %d lost sessions,"
-                        + " %d resumptions, %d late writes, %d conflicts")
+                        + " %d resumptions, %d late writes, %d conflicts, %d snapshots")
                 .formatted(
                         failovers,
                         twoLeaders,
@@ -59,6 +61,7 @@ public final class FailoverCounts {
                         lostSessions,
                         resumptions,
                         lateWrites,
-                        conflicts);
+                        conflicts,
+                        snapshots);
     }
 }

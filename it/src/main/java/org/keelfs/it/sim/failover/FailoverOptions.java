@@ -14,6 +14,7 @@ import java.util.stream.Stream;
  * @param faultPauseMs the longest time between two faults
  * @param suspends mounts take locks, and resume after a suspension. False: they are evicted, as
  *     those of release 0.1.0
+ * @param hasAdmin an administrator changes snapshots, quotas and roles
  */
 public record FailoverOptions(
         int servers,
@@ -23,13 +24,15 @@ public record FailoverOptions(
         boolean restore,
         int callTimeoutMs,
         int faultPauseMs,
-        boolean suspends) {
+        boolean suspends,
+        boolean hasAdmin) {
     private static final int SUSPENSION_PAUSE_MS = 9_000;
 
     /** The options that a seed chooses. */
     public static FailoverOptions of(long seed) {
         FailoverFault[] all = FailoverFault.values();
-        return of(seed, all[Math.floorMod(seed, all.length)]);
+        var plain = of(seed, all[Math.floorMod(seed, all.length)]);
+        return seed % 3 == 0 && !plain.restore ? plain.withAdmin() : plain;
     }
 
     /** The same with a given favourite. */
@@ -43,6 +46,7 @@ public record FailoverOptions(
                 random.nextInt(4) == 0,
                 random.nextBoolean() ? 300 : 20_000,
                 2_000 + random.nextInt(8_000),
+                false,
                 false);
     }
 
@@ -58,7 +62,31 @@ public record FailoverOptions(
                                         FailoverFault.LATE_MESSAGES)
                                 .get(Math.floorMod(seed, 4)));
         return new FailoverOptions(
-                3, 3, plain.favourite, true, false, plain.callTimeoutMs, SUSPENSION_PAUSE_MS, true);
+                3,
+                3,
+                plain.favourite,
+                true,
+                false,
+                plain.callTimeoutMs,
+                SUSPENSION_PAUSE_MS,
+                true,
+                false);
+    }
+
+    /**
+     * These options with an administrator, and without a restore, which loses changes by design.
+     */
+    public FailoverOptions withAdmin() {
+        return new FailoverOptions(
+                servers,
+                mounts,
+                favourite,
+                mixedTerms,
+                false,
+                callTimeoutMs,
+                faultPauseMs,
+                suspends,
+                true);
     }
 
     /** False: only servers fail, and no mount may lose its session. */

@@ -22,6 +22,11 @@ public enum FailoverPromise {
     TABLES_ARE_EQUAL,
     /** The usage sums equal a recount. */
     SUMS_ARE_RIGHT,
+
+    /**
+     * A later leader has every snapshot, deletion of a snapshot, quota and role that was answered.
+     */
+    ADMIN_CHANGES_STAY,
     /**
      * A change that a mount sends after its suspension lands neither over another mount's change,
      * nor behind a read under a lock that it has lost.

@@ -63,6 +63,7 @@ public final class FailoverRun {
     private final Map<SimHost, Integer> steps = new LinkedHashMap<>();
     private final @Nullable List<String> trace;
     private SimRaft raft;
+    private @Nullable SimAdmin admin;
     private boolean faulty;
     private boolean quiet;
     private boolean restored;
@@ -121,6 +122,7 @@ public final class FailoverRun {
             restartMount(mountHosts.getLast());
         }
         awaitSteps();
+        admin = options.hasAdmin() ? new SimAdmin(this, new SimHost("admin", scheduler)) : null;
         SimRows backup = committedRows().copy();
         failAndRecover();
         if (options.restore() && checker.violation() == null) {
@@ -149,7 +151,15 @@ public final class FailoverRun {
         await(
                 "all servers have all entries",
                 () -> raft.servers.stream().allMatch(SimServer::isCaughtUp));
-        checker.checkTables(committed());
+        checkTables(committed());
+    }
+
+    /** Compares the committed tables with all answers so far. */
+    void checkTables(Tables tables) {
+        checker.checkTables(tables);
+        if (admin != null) {
+            admin.check(tables);
+        }
     }
 
     private boolean hasGarbage(SimStore node) {

@@ -30,6 +30,9 @@ import org.keelfs.wire.proto.MetadataProto.RenewRequest;
 import org.keelfs.wire.proto.MetadataProto.ResumeRequest;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
+import org.keelfs.wire.proto.QuotaProto.QuotaNoticeReply;
+import org.keelfs.wire.proto.SnapshotProto.SyncMountReply;
+import org.keelfs.wire.proto.SnapshotProto.YieldReply;
 
 /**
  * A model of a mount's process and its session. The mount opens and renews the session, repeats
@@ -95,6 +98,18 @@ final class SimMount {
     }
 
     private void onRecalls(RpcRequest rpc) {
+        // The model has no bytes to store, and keeps no epoch between two uses.
+        MessageLite done =
+                switch (rpc.method()) {
+                    case SYNC_MOUNT -> SyncMountReply.getDefaultInstance();
+                    case YIELD -> YieldReply.getDefaultInstance();
+                    case QUOTA_NOTICE -> QuotaNoticeReply.getDefaultInstance();
+                    default -> null;
+                };
+        if (done != null) {
+            rpc.reply(done);
+            return;
+        }
         if (rpc.method() == RpcMethod.LOCK_NOTICE) {
             if (session != null && rpc.decode(LockNoticeRequest.parser()).getHandOver()) {
                 session.cache.onLockRecall();

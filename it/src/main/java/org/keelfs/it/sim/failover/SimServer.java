@@ -171,7 +171,7 @@ final class SimServer {
     }
 
     private void beginTerm(long number) {
-        run.checker.checkTables(rows.tables());
+        run.checkTables(rows.tables());
         SimTerm earlier = term;
         var unanswered = earlier == null ? List.<RowChange>of() : earlier.log.unanswered();
         var log = new SimLog(run, this, number, run.rules.belowLayers(rows, unanswered));

@@ -15,6 +15,7 @@ import org.keelfs.wire.proto.MetadataProto.ChunkReportRequest;
 import org.keelfs.wire.proto.MetadataProto.DropChunk;
 import org.keelfs.wire.proto.MetadataProto.HeartbeatReply;
 import org.keelfs.wire.proto.MetadataProto.HeartbeatRequest;
+import org.keelfs.wire.proto.MetadataProto.MoveChunkReply;
 import org.keelfs.wire.proto.MetadataProto.RegisterNodeReply;
 import org.keelfs.wire.proto.MetadataProto.RegisterNodeRequest;
 import org.keelfs.wire.proto.NodeProto;
@@ -137,6 +138,10 @@ final class SimStore {
 
     /** The leader fences a chunk that an evicted mount could still write. */
     private void onRequest(RpcRequest rpc) {
+        if (rpc.method() == RpcMethod.MOVE_CHUNK) {
+            rpc.reply(MoveChunkReply.getDefaultInstance()); // The seal before a copy.
+            return;
+        }
         var reply = SectorBatchReply.newBuilder();
         for (SectorOp op : rpc.decode(SectorBatchRequest.parser()).getOpsList()) {
             run.checker.onNumber("epoch", op.getEpoch(), "a fence of chunk " + op.getChunk());

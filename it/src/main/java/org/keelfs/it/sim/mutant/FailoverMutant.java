@@ -74,6 +74,22 @@ public enum FailoverMutant {
             LIVE_CHUNKS_STAY,
             FailoverFault.KILL_SERVER,
             () -> LogMutants.with(LogMutants::hidingRestore)),
+    ANSWERS_UNCOMMITTED_SNAPSHOT(
+            FailoverPromise.ADMIN_CHANGES_STAY,
+            FailoverFault.CUT_SERVER_FROM_PEERS,
+            () -> LogMutants.answeringEarly("CreateSnapshotTransaction")),
+    ANSWERS_UNCOMMITTED_DELETION(
+            FailoverPromise.ADMIN_CHANGES_STAY,
+            FailoverFault.CUT_SERVER_FROM_PEERS,
+            () -> LogMutants.answeringEarly("DeleteSnapshotTransaction")),
+    ANSWERS_UNCOMMITTED_QUOTA(
+            FailoverPromise.ADMIN_CHANGES_STAY,
+            FailoverFault.CUT_SERVER_FROM_PEERS,
+            () -> LogMutants.answeringEarly("SetQuotaTransaction")),
+    ANSWERS_UNCOMMITTED_ROLE(
+            FailoverPromise.ADMIN_CHANGES_STAY,
+            FailoverFault.CUT_SERVER_FROM_PEERS,
+            () -> LogMutants.answeringEarly("ChangePeopleTransaction")),
     NO_STAMP_FOR_A_LAYOUT(
             NO_LATE_CHANGE_OVER_ANOTHER,
             null,
@@ -125,9 +141,11 @@ public enum FailoverMutant {
 
     /** The options of a seed, with the fault that shows this variant most often. */
     public FailoverOptions options(long seed) {
-        return favourite == null
-                ? FailoverOptions.withSuspensions(seed)
-                : FailoverOptions.of(seed, favourite);
+        if (favourite == null) {
+            return FailoverOptions.withSuspensions(seed);
+        }
+        var plain = FailoverOptions.of(seed, favourite);
+        return broken == FailoverPromise.ADMIN_CHANGES_STAY ? plain.withAdmin() : plain;
     }
 
     /** The rules for one run. */

@@ -41,6 +41,20 @@ final class LogMutants {
         };
     }
 
+    /** A transaction of this {@link Transaction#kind} is answered before its commit. */
+    static FailoverRules answeringEarly(String kind) {
+        return with(
+                log ->
+                        new ForwardingLog(log) {
+                            @Override
+                            public <T> CompletableFuture<T> submitSynced(Transaction<T> command) {
+                                return command.kind().equals(kind)
+                                        ? submit(command).thenApply(Submitted::result)
+                                        : super.submitSynced(command);
+                            }
+                        });
+    }
+
     /** The wait that follows a batch of commands ends at once. */
     static final class AnswersEarly extends ForwardingLog {
         private boolean afterBatch;
