@@ -4,11 +4,11 @@ package org.keelfs.schema;
  * The last certificate that was issued for a name. The row stays for ever, so a host that joins
  * never gets the name of another one.
  *
- * @param role in lower case
+ * @param role the role in lower case
  * @param issuedMs time of the first certificate of this key, milliseconds since 1970
  * @param untilMs end of the last renewal
  * @param keyHash SHA-256 of the public key
- * @param account of a host that was invited with limited rights; else empty
+ * @param account the account of a host that was invited with limited rights; else empty
  */
 public record CertificateRow(
         String name, String role, long issuedMs, long untilMs, byte[] keyHash, String account) {

@@ -25,8 +25,8 @@ import org.keelfs.register.Hint;
  * @param replicas the replica set in effect
  * @param membersSince epoch in which that set was committed
  * @param references positions in chunk maps, and copies of this chunk that are not recorded OPEN
- * @param hint for the next seal (R4), or null. Its digest is that of the chunk's contents, so it is
- *     kept until the chunk gets a writer
+ * @param hint a hint for the next seal (R4), or null. Its digest is that of the chunk's contents,
+ *     so it is kept until the chunk gets a writer
  * @param lastWriter session that got the last layout for writing, 0 for none, or {@link #SHARED}
  * @param exposed an evicted session, or a former writer below the role root, could still reach the
  *     chunk: it is fenced before it is dropped (R11)
@@ -142,7 +142,7 @@ public record ChunkRow(
     /**
      * OPEN for readers. Nobody writes in this epoch any more.
      *
-     * @param digest of every replica, or null if it is not known
+     * @param digest the digest of every replica, or null if it is not known
      */
     public ChunkRow handedOver(@Nullable Digest digest) {
         Hint next = digest == null ? null : new Hint(epoch, digest);

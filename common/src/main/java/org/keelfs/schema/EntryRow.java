@@ -9,7 +9,7 @@ import org.keelfs.model.Name;
  *
  * @param name within its directory
  * @param inode that the name refers to
- * @param type of that inode, so that readdir does not read the inode
+ * @param type the type of that inode, so that readdir does not read the inode
  * @param position the readdir cookie: 63 bits, from the directory's counter, never used twice in it
  */
 public record EntryRow(Name name, InodeId inode, FileType type, long position) {

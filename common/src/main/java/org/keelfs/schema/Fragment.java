@@ -11,8 +11,8 @@ import org.keelfs.model.Timestamp;
  * and has no {@link ChunkRow}, so no seal reaches it.
  *
  * @param id drawn like the id of a chunk. An id has one content for ever
- * @param epoch of all operations on it
- * @param sha256 of its stored sectors behind the label; empty before the commit
+ * @param epoch the epoch of all operations on it
+ * @param sha256 the SHA-256 of its stored sectors behind the label; empty before the commit
  */
 public record Fragment(ChunkId id, NodeId node, long epoch, byte[] sha256) {
     /** The timestamp of all its sectors. */

@@ -5,7 +5,7 @@ import org.keelfs.model.SessionRights;
 /**
  * The rights of a host in all volumes that its certificate names.
  *
- * @param name in its certificate
- * @param account in its certificate; may be empty
+ * @param name the name in its certificate
+ * @param account the account in its certificate; may be empty
  */
 public record HostRow(String name, String account, SessionRights rights) {}

@@ -9,14 +9,14 @@ import org.keelfs.model.InodeId;
  *
  * @param attributes what stat(2) shows
  * @param volume number of its volume: an inode never leaves it
- * @param parent of a directory: the directory that holds it (the root: itself); otherwise 0
- * @param nextPosition of a directory: the position of its next entry, from {@link
+ * @param parent only for a directory: the directory that holds it (the root: itself); otherwise 0
+ * @param nextPosition only for a directory: the position of its next entry, from {@link
  *     EntryRow#FIRST_POSITION}
  * @param trimBound bytes: from the size to here sectors may hold old bytes; they are erased before
  *     the file grows (DESIGN, "Files and chunks", size after a crash)
  * @param xattrBits extended attributes that the file system itself needs: ACCESS_ACL and so on
  * @param xattrBytes names and values of all extended attributes together
- * @param target of a symlink; else empty. Not to be changed
+ * @param target the target of a symlink; else empty. Not to be changed
  * @param linkable made by O_TMPFILE and never linked: link(2) may give it a name although its link
  *     count is 0
  * @param touchedAt the newest suspension during which it was changed or locked ({@link

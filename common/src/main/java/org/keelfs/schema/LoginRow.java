@@ -11,8 +11,8 @@ import java.util.SequencedMap;
  * @param wallet encrypted under her password or token
  * @param tokenUntilMs end of her token, milliseconds since 1970; 0: she has set a password
  * @param issuedMs latest time of issue of her certificates
- * @param copies of her wallet under her recovery codes, by their ids, the oldest first; not to be
- *     changed
+ * @param copies the copies of her wallet under her recovery codes, by their ids, the oldest first;
+ *     not to be changed
  */
 public record LoginRow(
         byte[] proofHash,

@@ -9,7 +9,8 @@ import org.keelfs.register.NonVoting;
  *
  * @param id never used twice
  * @param storeIdentity 16 random bytes made with its store; not to be changed
- * @param name of its certificate; a node that lost its disk has several stores under one name
+ * @param name the name of its certificate; a node that lost its disk has several stores under one
+ *     name
  * @param host where it listens
  * @param port where it listens
  * @param rack failure domain for placement
@@ -25,7 +26,7 @@ import org.keelfs.register.NonVoting;
  * @param replacement the node that gets these chunks, if possible; 0 for any
  * @param maintainedUntilMs while it is silent before this time, its chunks stay; milliseconds since
  *     1970
- * @param comparison of its replicas with the others
+ * @param comparison the state of the comparison of its replicas with the others
  */
 public record NodeRow(
         NodeId id,
@@ -60,7 +61,7 @@ public record NodeRow(
      * What the row said of a store when another copy of it registered. The store keeps its votes if
      * it comes back.
      *
-     * @param epoch in which the other copy registered
+     * @param epoch the epoch in which the other copy registered
      */
     public record Replaced(long lastStart, long logEnd, NonVoting nonVoting, long epoch) {}
 

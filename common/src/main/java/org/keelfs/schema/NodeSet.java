@@ -10,7 +10,7 @@ import org.keelfs.model.ReplicaSet;
  * indexes them by node set (DESIGN, "Metadata server").
  *
  * @param dataFragments k of a pack; 0: the nodes have replicas
- * @param nodes in ascending order
+ * @param nodes the nodes in ascending order
  */
 public record NodeSet(int dataFragments, List<NodeId> nodes) {
     public static NodeSet of(ChunkRow row) {

@@ -7,7 +7,7 @@ import org.keelfs.model.ChunkId;
  *
  * @param since {@link ChunkRow#membersSince}, so the chunks for which a store has no vote (R12) lie
  *     together; 0 for a pack
- * @param id of the chunk or the pack
+ * @param id the number of the chunk or the pack
  */
 public record NodeSetEntry(NodeSet nodeSet, long since, long id) {
     public static NodeSetEntry of(ChunkRow row) {

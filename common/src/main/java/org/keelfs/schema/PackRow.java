@@ -10,8 +10,8 @@ import org.keelfs.base.FsException;
  * change.
  *
  * @param id drawn like the id of a chunk; the key id of the encryption
- * @param epoch in which it was made; the timestamp of the encryption
- * @param replicas of its volume, for the space that it saves
+ * @param epoch the epoch in which it was made; the timestamp of the encryption
+ * @param replicas the replica count of its volume, for the space that it saves
  * @param fragments the k data fragments, then the m parity fragments
  * @param references packed chunks, and chunks whose replicas lie over it
  */
@@ -39,7 +39,7 @@ public record PackRow(
         return new PackRow(id, volume, epoch, replicas, form, others, references);
     }
 
-    /** The same pack with the SHA-256 of each fragment. */
+    /** A copy of this pack with the SHA-256 of each fragment. */
     public PackRow withHashes(List<byte[]> hashes) {
         var hashed = new ArrayList<Fragment>();
         for (Fragment each : fragments) {

@@ -18,7 +18,8 @@ public record RemovalRow(InodeId inode, long next, List<Cut> cuts) {
      * One truncation.
      *
      * @param firstIndex first removed chunk index
-     * @param number of {@link Counter#REMOVAL}: positions filled under a lower number are removed
+     * @param number a value of {@link Counter#REMOVAL}: positions filled under a lower number are
+     *     removed
      */
     public record Cut(long firstIndex, long number) {}
 

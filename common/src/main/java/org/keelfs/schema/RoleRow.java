@@ -5,6 +5,6 @@ import org.keelfs.model.VolumeRole;
 /**
  * A role in a volume.
  *
- * @param name of a user or a group
+ * @param name the name of a user or a group
  */
 public record RoleRow(String name, String volume, VolumeRole role) {}

@@ -5,7 +5,7 @@ import org.keelfs.model.Attributes;
 /**
  * An amount that quotas count, or a change of one.
  *
- * @param blocks of {@value #BLOCK_BYTES} bytes
+ * @param blocks the number of blocks of {@value #BLOCK_BYTES} bytes
  * @param files inodes of any type
  */
 public record Usage(long blocks, long files) {

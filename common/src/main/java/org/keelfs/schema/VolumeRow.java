@@ -6,13 +6,14 @@ import org.keelfs.model.InodeId;
 /**
  * A volume.
  *
- * @param id from 1, never used twice
+ * @param id the number from 1, never used twice
  * @param name unique in the cluster
  * @param chunkBytes 1 to 64 MiB, a power of two
  * @param replicas nodes that hold each chunk
  * @param keyring its master key, encrypted under the volume's password; not to be changed
  * @param root its root directory
- * @param owner of a private volume, whose keyring is empty; null: the volume has a password
+ * @param owner the owner of a private volume, whose keyring is empty; null: the volume has a
+ *     password
  */
 public record VolumeRow(
         int id,

@@ -5,7 +5,7 @@ import org.keelfs.model.Name;
 /**
  * An extended attribute.
  *
- * @param name with its namespace, "user.x"
+ * @param name the name with its namespace, "user.x"
  * @param value not to be changed
  */
 public record XattrRow(Name name, byte[] value) {}

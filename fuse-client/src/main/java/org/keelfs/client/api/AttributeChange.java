@@ -8,8 +8,8 @@ import org.jspecify.annotations.Nullable;
  * @param mode permission bits (low 12)
  * @param size new size in bytes: truncation or extension
  * @param atimeNs nanoseconds since 1970; {@link #NOW} for the daemon's clock
- * @param mtimeNs likewise
- * @param ctimeNs likewise
+ * @param mtimeNs nanoseconds since 1970, or {@link #NOW}
+ * @param ctimeNs nanoseconds since 1970, or {@link #NOW}
  * @param handle open handle of a truncation (ftruncate), 0 for none
  * @param killSuidGid clear setuid, and setgid of a group-executable file (FATTR_KILL_SUIDGID)
  */
@@ -70,12 +70,12 @@ public record AttributeChange(
                 && atimeNs == null;
     }
 
-    /** The same change, which also clears setuid and setgid. */
+    /** A copy of this change, which also clears setuid and setgid. */
     public AttributeChange killingSuidGid() {
         return new AttributeChange(mode, uid, gid, size, atimeNs, mtimeNs, ctimeNs, handle, true);
     }
 
-    /** The same change with another owner and group. */
+    /** A copy of this change with another owner and group. */
     public AttributeChange withOwner(@Nullable Integer newUid, @Nullable Integer newGid) {
         return new AttributeChange(
                 mode, newUid, newGid, size, atimeNs, mtimeNs, ctimeNs, handle, killSuidGid);

@@ -14,7 +14,7 @@ import org.keelfs.model.LinuxCapability;
  * thread (FUSE_INTERRUPT) ends the wait with EINTR. Decision 0121 has the reason.
  *
  * @param pid process id for messages and locks, 0 if unknown
- * @param umask of the caller, for calls that create inodes
+ * @param umask the umask of the caller, for calls that create inodes
  */
 public record Call(Caller caller, int pid, int umask, boolean mayBlock) {
     /**
@@ -35,7 +35,7 @@ public record Call(Caller caller, int pid, int umask, boolean mayBlock) {
         }
     }
 
-    /** The same call of another caller. */
+    /** A copy of this call with another caller. */
     public Call as(Caller other) {
         return new Call(other, pid, umask, mayBlock);
     }

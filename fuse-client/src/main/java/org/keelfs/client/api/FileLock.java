@@ -6,7 +6,7 @@ package org.keelfs.client.api;
  * @param flock flock(2), else fcntl(2)
  * @param start first byte, from 0
  * @param end last byte; {@link Long#MAX_VALUE}: to the end of the file, however it grows
- * @param pid of the process with this lock, or 0 for a process of another host
+ * @param pid the id of the process with this lock, or 0 for a process of another host
  */
 public record FileLock(boolean flock, Type type, long start, long end, int pid) {
     /** F_RDLCK, F_WRLCK, F_UNLCK. */

@@ -88,8 +88,8 @@ public interface FileSystem {
      * Writes what remains in {@code source}, and returns the number of bytes. The write is short at
      * the end of a quota, and the next one throws EDQUOT.
      *
-     * @param flags of the write request: open flags in effect (O_APPEND 0x400, O_SYNC, O_DSYNC,
-     *     O_DIRECT)
+     * @param flags the flags of the write request: open flags in effect (O_APPEND 0x400, O_SYNC,
+     *     O_DSYNC, O_DIRECT)
      * @param killSuidGid clear setuid and setgid, as WRITE_KILL_SUIDGID asks
      * @param fromPageCache write-back of a mapped page (WRITE_CACHE): the caller is unknown, and a
      *     recall in progress waits for it
