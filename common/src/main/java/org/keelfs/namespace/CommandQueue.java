@@ -25,7 +25,7 @@ public final class CommandQueue<P> {
      * Commands of one batch; the server refuses more. So one log record keeps others waiting for
      * some ten milliseconds at most.
      */
-    public static final int BATCH_COMMANDS_MAX = (int) QuotaRow.MOUNT_ALLOWANCE.files();
+    public static final int BATCH_COMMANDS_MAX = 1024;
 
     /** Bytes of one batch. A batch with its answers stays far below a frame. */
     public static final int BATCH_BYTES_MAX = 256 * 1024;
@@ -34,7 +34,7 @@ public final class CommandQueue<P> {
     static final int BIG_COMMANDS = 256;
 
     /** Commands that wait. Above this limit programs wait. About 1 KiB each. */
-    public static final int COMMANDS_MAX = 16 * 1024;
+    public static final int COMMANDS_MAX = (int) QuotaRow.MOUNT_ALLOWANCE.files();
 
     /**
      * Bytes of commands that wait. Extended attributes and symlink targets make some commands

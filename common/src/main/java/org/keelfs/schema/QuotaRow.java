@@ -16,5 +16,6 @@ public record QuotaRow(QuotaAccount account, Usage limit, Usage usedWhenSet) {
      * The usage that a mount may add under a quota before the server has counted it: 256 MiB, and a
      * full queue of commands.
      */
-    public static final Usage MOUNT_ALLOWANCE = new Usage((256 << 20) / Usage.BLOCK_BYTES, 1024);
+    public static final Usage MOUNT_ALLOWANCE =
+            new Usage((256 << 20) / Usage.BLOCK_BYTES, 16 * 1024);
 }
