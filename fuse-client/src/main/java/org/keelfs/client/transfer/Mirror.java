@@ -139,7 +139,7 @@ final class Mirror {
         }
         String found =
                 state.isEmpty()
-                        ? "is no copy of a snapshot"
+                        ? "is not a copy of a snapshot"
                         : state.startsWith(DONE)
                                 ? "is a copy of " + nameIn(state)
                                 : "has an unfinished import of "
