@@ -21,6 +21,12 @@ final class CloseWriteBack {
     /** The nodes of a file that takes longer may be silent. The next files do not wait for it. */
     private static final long BATCH_MS = 1_000;
 
+    /**
+     * Pause after a batch. Without it a loop over many files costs several calls for every few
+     * files.
+     */
+    private static final long PAUSE_MS = 500;
+
     private final VfsParts parts;
     private final WriteBacks writeBacks;
     private final Executor blocking;
@@ -65,14 +71,16 @@ final class CloseWriteBack {
             var _ =
                     CompletableFuture.runAsync(this::storeDue, blocking)
                             .orTimeout(BATCH_MS, TimeUnit.MILLISECONDS)
-                            .whenComplete(
+                            .whenCompleteAsync(
                                     (_, failure) -> {
                                         if (failure != null) {
                                             LOG.debug("Closed files are stored later", failure);
                                         }
                                         running.set(false);
                                         start();
-                                    });
+                                    },
+                                    CompletableFuture.delayedExecutor(
+                                            PAUSE_MS, TimeUnit.MILLISECONDS, blocking));
         }
     }
 
