@@ -11,13 +11,13 @@ import org.keelfs.model.SectorRun;
 import org.keelfs.model.Timestamp;
 import org.keelfs.register.StampRun;
 
-class ChunkMoverTest {
+class ReplicaCopyTest {
     private static StampRun written(int first, int count) {
         return new StampRun(new SectorRun(first, count), new Timestamp(1, first + 1, 1), false);
     }
 
     private static List<SectorRun> parts(StampRun... wanted) {
-        return ReplicaPuller.parts(List.of(wanted));
+        return ReplicaCopy.parts(List.of(wanted));
     }
 
     @Test
@@ -45,7 +45,7 @@ class ChunkMoverTest {
     @Test
     void aChunkInShortRunsNeedsFewRequests() {
         List<StampRun> wanted = IntStream.range(0, 8_192).mapToObj(i -> written(2 * i, 1)).toList();
-        List<SectorRun> parts = ReplicaPuller.parts(wanted);
+        List<SectorRun> parts = ReplicaCopy.parts(wanted);
         assertTrue(parts.size() <= 130, parts.size() + " requests");
         for (StampRun stamp : wanted) {
             assertEquals(1, parts.stream().filter(p -> p.contains(stamp.run())).count());
@@ -55,7 +55,7 @@ class ChunkMoverTest {
     @Test
     void aChunkIsSmallByItsWrittenSectorsWhereverTheyAre() {
         var hole = new StampRun(new SectorRun(0, 9_000), new Timestamp(1, 1, 1), true);
-        assertTrue(ReplicaPuller.isSmall(List.of(hole, written(16_000, 31))));
-        assertFalse(ReplicaPuller.isSmall(List.of(written(0, 16), written(100, 17))));
+        assertTrue(ReplicaCopy.isSmall(List.of(hole, written(16_000, 31))));
+        assertFalse(ReplicaCopy.isSmall(List.of(written(0, 16), written(100, 17))));
     }
 }
