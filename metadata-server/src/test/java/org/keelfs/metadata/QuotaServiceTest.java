@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AutoClose;
@@ -26,6 +27,8 @@ import org.keelfs.report.Concern;
 import org.keelfs.report.QuotaReport;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcStatus;
 import org.keelfs.schema.QuotaAccount;
 import org.keelfs.schema.Tables;
 import org.keelfs.schema.Usage;
@@ -83,6 +86,18 @@ final class QuotaServiceTest {
 
     private long mkdir(String name) {
         return RawCommands.make(mount, mount.root, name, RawCommands.DIRECTORY | 0777, 0, 0);
+    }
+
+    @Test
+    void aCallBehindASlowMountDoesNotBringBackARemovedQuota() {
+        var notice = new CompletableFuture<RpcRequest>();
+        mount.quotaNotice = notice;
+        var slow = admin.call(RpcMethod.SET_QUOTA, on("/").setFiles(10).build(), 30_000);
+        RpcRequest held = notice.join();
+        assertEquals(0, set(on("/").setRemove(true)));
+        held.fail(RpcStatus.FAILED, "late");
+        slow.join().release();
+        assertEquals(List.of(), quotas());
     }
 
     @Test

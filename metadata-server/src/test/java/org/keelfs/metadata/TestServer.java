@@ -20,6 +20,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import org.awaitility.Awaitility;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.config.TlsFiles;
 import org.keelfs.lock.LockKind;
@@ -278,6 +279,10 @@ final class TestServer implements AutoCloseable {
         final RpcClient client;
         final BlockingQueue<Recall> recalls = new LinkedBlockingQueue<>();
         final BlockingQueue<LockNoticeRequest> notices = new LinkedBlockingQueue<>();
+
+        /** If set, it gets the next QUOTA_NOTICE, which the test then answers. */
+        volatile @Nullable CompletableFuture<RpcRequest> quotaNotice;
+
         final byte[] mountId = new byte[16];
         private final String volume;
         long session;
@@ -304,6 +309,11 @@ final class TestServer implements AutoCloseable {
         }
 
         private void onRequest(RpcRequest request) {
+            if (request.method() == RpcMethod.QUOTA_NOTICE
+                    && quotaNotice instanceof CompletableFuture<RpcRequest> held
+                    && held.complete(request)) {
+                return;
+            }
             if (request.method() == RpcMethod.LOCK_NOTICE) {
                 notices.add(request.decode(LockNoticeRequest.parser()));
                 request.reply(LockNoticeReply.getDefaultInstance());

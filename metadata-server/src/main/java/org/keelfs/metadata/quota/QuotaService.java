@@ -3,10 +3,12 @@ package org.keelfs.metadata.quota;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.keelfs.access.QuotaBound;
 import org.keelfs.access.SessionPermissions;
 import org.keelfs.base.Errno;
 import org.keelfs.metadata.log.CallAnswers;
 import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.log.Transaction;
 import org.keelfs.metadata.service.SessionGate;
 import org.keelfs.metadata.service.SessionService;
 import org.keelfs.metadata.session.Sessions;
@@ -25,8 +27,10 @@ import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.QuotaAccount;
+import org.keelfs.schema.QuotaRow;
 import org.keelfs.schema.QuotaUse;
 import org.keelfs.schema.Tables;
+import org.keelfs.schema.UsageTables;
 import org.keelfs.wire.QuotaCodec;
 import org.keelfs.wire.proto.QuotaProto.QuotaNoticeRequest;
 import org.keelfs.wire.proto.QuotaProto.QuotaTurnReply;
@@ -131,17 +135,28 @@ public record QuotaService(
      * accepted before they heard of it.
      */
     private CompletableFuture<SetQuotaReply> set(RpcRequest rpc, SetQuotaRequest request) {
-        var command = new SetQuotaTransaction(request);
         return context.log()
-                .submitSynced(command)
-                .thenComposeAsync(this::tellMounts, context.executor())
+                .submitSynced(new SetQuotaTransaction(request))
                 .thenComposeAsync(
-                        _ ->
-                                request.getRemove()
-                                        ? CompletableFuture.completedFuture(0)
-                                        : context.log().submitSynced(command),
+                        account -> tellMounts(account.volume()).thenApply(_ -> account),
                         context.executor())
-                .thenApply(_ -> SetQuotaReply.getDefaultInstance());
+                .thenComposeAsync(
+                        account -> context.log().submitSynced(new RecordUsageTransaction(account)),
+                        context.executor());
+    }
+
+    /** Leaves the limits alone: another administrator may have changed them meanwhile. */
+    private record RecordUsageTransaction(QuotaAccount account)
+            implements Transaction<SetQuotaReply> {
+        @Override
+        public SetQuotaReply apply(Tables tables) {
+            UsageTables usage = tables.usage();
+            if (usage.quota(account) instanceof QuotaRow row) {
+                usage.putQuota(new QuotaRow(account, row.limit(), usage.sum(account).capped()));
+                QuotaBound.countSessions(tables, account.volume());
+            }
+            return SetQuotaReply.getDefaultInstance();
+        }
     }
 
     private CompletableFuture<Void> tellMounts(int volume) {

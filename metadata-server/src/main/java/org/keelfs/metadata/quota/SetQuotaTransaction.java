@@ -20,17 +20,17 @@ import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.proto.QuotaProto.SetQuotaRequest;
 
 /**
- * An administrator sets or removes a quota. Answers the number of its volume. A repetition changes
- * nothing but the usage on record.
+ * An administrator sets or removes a quota. Answers its account. A repetition changes nothing but
+ * the usage on record.
  */
-public record SetQuotaTransaction(SetQuotaRequest request) implements Transaction<Integer> {
+public record SetQuotaTransaction(SetQuotaRequest request) implements Transaction<QuotaAccount> {
     /** 1 PiB: a quarter of what one file counts at most. */
     private static final long BYTES_MAX = 1L << 50;
 
     private static final long FILES_MAX = 1L << 40;
 
     @Override
-    public Integer apply(Tables tables) {
+    public QuotaAccount apply(Tables tables) {
         QuotaAccount account = account(tables);
         UsageTables usage = tables.usage();
         boolean exists = usage.quota(account) != null;
@@ -45,7 +45,7 @@ public record SetQuotaTransaction(SetQuotaRequest request) implements Transactio
             usage.putQuota(new QuotaRow(account, limit(), usage.sum(account).capped()));
             QuotaBound.countSessions(tables, account.volume());
         }
-        return account.volume();
+        return account;
     }
 
     private Usage limit() {
@@ -131,7 +131,7 @@ public record SetQuotaTransaction(SetQuotaRequest request) implements Transactio
             if (entry == null || entry.type() != FileType.DIRECTORY) {
                 throw new FsException(
                         entry == null ? Errno.ENOENT : Errno.ENOTDIR,
-                        "volume '%s' has no directory %s: give a path in the volume, without a mount point"
+                        "volume '%s' has no directory %s"
                                 .formatted(volume.name(), request.getDirectory()));
             }
             at = entry.inode();
