@@ -214,8 +214,7 @@ public final class AdminConnection implements AutoCloseable {
 
     public void revoke(String name, boolean force) throws InterruptedException {
         var request = RevokeRequest.newBuilder().setName(name).setForce(force).build();
-        var reply = call(Rpcs.REVOKE, request);
-        var _ = Rpcs.REVOKE.orThrow(reply);
+        callOrThrow(Rpcs.REVOKE, request);
     }
 
     /** Changes users, groups, roles or hosts. Throws if the answer is an error. */
@@ -226,8 +225,7 @@ public final class AdminConnection implements AutoCloseable {
             throw new FsException(Errno.EINVAL, "this name is too long");
         }
         request.setRequestId(ByteString.copyFrom(OneTimeSecret.random().bytes()));
-        var reply = call(Rpcs.CHANGE_PEOPLE, request.build());
-        var _ = Rpcs.CHANGE_PEOPLE.orThrow(reply);
+        var reply = callOrThrow(Rpcs.CHANGE_PEOPLE, request.build());
         if (reply.getEndedSessions() > 0) {
             System.err.printf(
                     "%s lost a right and ended; unsent changes are lost%n",
@@ -272,8 +270,7 @@ public final class AdminConnection implements AutoCloseable {
 
     /** Throws if the answer is an error. */
     public void changeKeys(ChangeKeysRequest.Builder request) throws InterruptedException {
-        var reply = call(Rpcs.CHANGE_KEYS, request.build());
-        var _ = Rpcs.CHANGE_KEYS.orThrow(reply);
+        callOrThrow(Rpcs.CHANGE_KEYS, request.build());
     }
 
     /** All certificates that the server knows, by name. */

@@ -15,7 +15,6 @@ import java.util.stream.Stream;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.base.Futures;
 import org.keelfs.base.Plural;
 import org.keelfs.metadata.heal.Healer;
 import org.keelfs.metadata.log.CallAnswers;
@@ -29,6 +28,7 @@ import org.keelfs.metadata.placement.Candidate;
 import org.keelfs.metadata.transaction.PutNodeTransaction;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.Rpcs;
@@ -83,6 +83,7 @@ public final class NodeAdminService {
     /** Removes a node whose store will not come back. */
     private void remove(RpcRequest rpc, RemoveNodeRequest request) {
         decide(
+                Rpcs.REMOVE_NODE,
                 rpc,
                 !request.getForce(),
                 answering -> {
@@ -108,6 +109,7 @@ public final class NodeAdminService {
     private void change(RpcRequest rpc, ChangeNodeRequest request) {
         boolean asks = !request.getWaits() && request.getDuty() != NodeDuty.SERVES;
         decide(
+                Rpcs.CHANGE_NODE,
                 rpc,
                 asks,
                 answering -> {
@@ -127,6 +129,7 @@ public final class NodeAdminService {
      * @param order refuses by an FsException
      */
     private void decide(
+            Rpc<?, NodeReply> type,
             RpcRequest rpc,
             boolean asks,
             Function<Set<NodeId>, CompletableFuture<NodeReply>> order) {
@@ -134,10 +137,11 @@ public final class NodeAdminService {
                 asks ? probes.answering() : CompletableFuture.completedFuture(Set.of());
         CallAnswers.send(
                 rpc,
-                answering
-                        .thenComposeAsync(this::afterCount, executor)
-                        .thenComposeAsync(order, executor)
-                        .exceptionallyCompose(NodeAdminService::refusal));
+                CallAnswers.orRefusal(
+                        type,
+                        answering
+                                .thenComposeAsync(this::afterCount, executor)
+                                .thenComposeAsync(order, executor)));
     }
 
     /** Completes when all present chunks have been counted. */
@@ -145,17 +149,6 @@ public final class NodeAdminService {
         var counted = new CompletableFuture<Set<NodeId>>();
         census.afterNextCount(_ -> counted.complete(answering));
         return counted;
-    }
-
-    private static CompletableFuture<NodeReply> refusal(Throwable failure) {
-        if (!(Futures.cause(failure) instanceof FsException e)) {
-            return CompletableFuture.failedFuture(failure);
-        }
-        return CompletableFuture.completedFuture(
-                NodeReply.newBuilder()
-                        .setErrno(e.errno().number())
-                        .setMessage(String.valueOf(e.getMessage()))
-                        .build());
     }
 
     private CompletableFuture<NodeRow> record(NodeRow row) {

@@ -162,7 +162,10 @@ final class TableCheck {
                 entry -> {
                     InodeRow row = tables.inode(entry.inode());
                     if (row == null || row.attributes().type() != entry.type()) {
-                        String what = row == null ? "does not exist" : "is no " + entry.type();
+                        String what =
+                                row == null
+                                        ? "does not exist"
+                                        : "is not of the type " + entry.type();
                         String detail = "the name '%s' is of %s, which %s";
                         report(
                                 Kind.DANGLING_NAME,

@@ -13,11 +13,13 @@ import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
+import org.keelfs.metadata.log.LocalLog;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.log.Transaction;
@@ -129,11 +131,14 @@ public final class IssuedCertificates {
         try {
             return future.orTimeout(WAIT_SECONDS, TimeUnit.SECONDS).join();
         } catch (CompletionException e) {
-            if (Futures.cause(e) instanceof FsException refused) {
-                throw refused;
-            }
-            throw new RpcException(
-                    RpcStatus.UNREACHABLE, "the log does not commit: " + Futures.cause(e));
+            throw switch (Futures.cause(e)) {
+                case TimeoutException _, LocalLog.StoreIsClosed _, RejectedExecutionException _ ->
+                        new RpcException(
+                                RpcStatus.UNREACHABLE,
+                                "the log does not commit: " + Futures.cause(e));
+                case RuntimeException cause -> cause;
+                default -> e;
+            };
         }
     }
 
