@@ -5,6 +5,7 @@ import java.util.Deque;
 import java.util.Iterator;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Name;
@@ -31,8 +32,8 @@ public final class TreeWalk {
     }
 
     /**
-     * The next entry, or null at the end. A directory is listed only after its visit. A removed
-     * entry is left out.
+     * The next entry, or null at the end. A directory is listed only after its visit. A listed name
+     * that no lookup finds is a failure with ESTALE.
      */
     public @Nullable Visit next() {
         if (top instanceof Attributes first) {
@@ -48,6 +49,9 @@ public final class TreeWalk {
                             instanceof Attributes found) {
                         return enter(level.directory.path.child(name), found);
                     }
+                    onFailure.accept(
+                            level.directory.path.child(name),
+                            new FsException(Errno.ESTALE, "the listed name is gone"));
                 }
             } catch (FsException e) {
                 onFailure.accept(level.directory.path, e);

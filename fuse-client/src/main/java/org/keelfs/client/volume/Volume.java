@@ -53,6 +53,7 @@ public record Volume(FileSystem files, Call call, InodeId top) {
         return new Volume(files, call, directory);
     }
 
+    /** The attributes of an inode, as by fstat(2). */
     public Attributes attributes(InodeId inode) {
         return files.getAttributes(call, inode).attributes();
     }
@@ -96,6 +97,7 @@ public record Volume(FileSystem files, Call call, InodeId top) {
         return at;
     }
 
+    /** The attributes at a path, as by lstat(2). Throws ENOENT if it does not exist. */
     public Attributes get(EntryPath path) {
         Attributes found = find(path);
         if (found == null) {
@@ -104,6 +106,7 @@ public record Volume(FileSystem files, Call call, InodeId top) {
         return found;
     }
 
+    /** The directory at a path. Throws ENOENT, ENOTDIR, or ELOOP for a symbolic link. */
     public InodeId directory(EntryPath path) {
         return requireDirectory(get(path), path);
     }
@@ -173,8 +176,8 @@ public record Volume(FileSystem files, Call call, InodeId top) {
     /**
      * Begins a walk at a file or a directory.
      *
-     * @param onFailure gets each directory that cannot be listed or searched. The walk goes on
-     *     unless it throws
+     * @param onFailure gets each directory that cannot be listed or searched, and each listed name
+     *     that is gone. The walk goes on unless it throws
      */
     public TreeWalk walk(Attributes from, BiConsumer<EntryPath, FsException> onFailure) {
         return new TreeWalk(this, from, onFailure);
@@ -190,6 +193,7 @@ public record Volume(FileSystem files, Call call, InodeId top) {
         return found.inode();
     }
 
+    /** Removes a name, as by unlinkat(2). */
     public void remove(InodeId parent, Name name, boolean isDirectory) {
         if (isDirectory) {
             files.removeDirectory(call, parent, name);
@@ -224,6 +228,7 @@ public record Volume(FileSystem files, Call call, InodeId top) {
         return page;
     }
 
+    /** All listed extended attributes of an inode, with their values. */
     public SortedMap<Name, byte[]> xattrs(InodeId inode) {
         var xattrs = new TreeMap<Name, byte[]>();
         files.listXattrs(call, inode)
@@ -236,6 +241,7 @@ public record Volume(FileSystem files, Call call, InodeId top) {
         return !files.rights().isLimited() && (files.rights().isPerson() || call.caller().isRoot());
     }
 
+    /** Sets the permission bits, as by fchmod(2). */
     public void chmod(InodeId inode, int mode) {
         var _ = files.setAttributes(call, inode, AttributeChange.ofMode(mode));
     }
