@@ -16,7 +16,7 @@ final class CommandGroups {
                     new TaskGroup("Mount and export", "mount umount sync nfs block"),
                     new TaskGroup("Use files without a mount", "put get ls batch export import"),
                     new TaskGroup("Log in", "login logout whoami"),
-                    new TaskGroup("Manage people and rights", "user group role host access audit"),
+                    new TaskGroup("Manage users and rights", "user group role host access audit"),
                     new TaskGroup(
                             "Keep and restore old versions", "snapshot versions restore watch"),
                     new TaskGroup("Limit and save space", "du quota pack layout"),

@@ -13,6 +13,7 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "config",
+        footer = "%nExample: keelfs config describe mount",
         description = "Documents configuration files.",
         subcommands = ConfigCommand.Describe.class)
 final class ConfigCommand {

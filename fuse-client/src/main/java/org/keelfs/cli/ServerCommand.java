@@ -18,11 +18,13 @@ abstract class ServerCommand implements Callable<Integer> {
 
     @Command(
             name = "storage-node",
+            footer = "%nExample: keelfs storage-node --config /etc/keelfs/node1.yaml",
             description = "Runs a storage node until it is stopped by a signal.")
     static final class RunStorageNode extends ServerCommand {}
 
     @Command(
             name = "metadata-server",
+            footer = "%nExample: keelfs metadata-server --config /etc/keelfs/metadata1.yaml",
             description = "Runs a metadata server until it is stopped by a signal.")
     static final class RunMetadataServer extends ServerCommand {}
 

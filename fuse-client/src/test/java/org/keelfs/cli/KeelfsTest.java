@@ -61,6 +61,30 @@ final class KeelfsTest {
         return lines.getFirst();
     }
 
+    @Test
+    void theHelpOfEachCommandHasAValidExample() {
+        Keelfs.commandLine("")
+                .getSubcommands()
+                .forEach(
+                        (name, command) -> {
+                            if (!command.getCommandSpec().usageMessage().hidden()
+                                    && !name.equals("completion")) {
+                                String footer =
+                                        String.join(
+                                                "",
+                                                command.getCommandSpec().usageMessage().footer());
+                                assertTrue(footer.contains("Example: keelfs " + name), name);
+                                var _ =
+                                        Keelfs.commandLine(name)
+                                                .parseArgs(
+                                                        footer.replaceAll(
+                                                                        "(?s).*Example: keelfs | >.*",
+                                                                        "")
+                                                                .split(" "));
+                            }
+                        });
+    }
+
     /** A backup beside the mount, and what a program wrote while nothing was mounted. */
     @Test
     void purgeLeavesTheFilesOfOthers() throws Exception {

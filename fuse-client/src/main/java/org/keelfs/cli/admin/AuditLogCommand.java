@@ -29,6 +29,7 @@ import picocli.CommandLine.Option;
 /** The command {@code keelfs audit}. */
 @Command(
         name = "audit",
+        footer = "%nExample: keelfs audit show --user alice --since 2h",
         description = "Shows and verifies the audit log: who did what, when, and with what result.",
         subcommands = {AuditLogCommand.Show.class, AuditLogCommand.Verify.class})
 public final class AuditLogCommand {
@@ -53,7 +54,7 @@ public final class AuditLogCommand {
         @Option(
                 names = "--user",
                 paramLabel = "NAME",
-                description = "Only entries of this person, host or uid.")
+                description = "Only entries of this user, host or uid.")
         String user = "";
 
         @Option(
@@ -149,7 +150,13 @@ public final class AuditLogCommand {
         @Option(names = "--json", description = "Print one JSON object.")
         boolean json;
 
-        private record Verification(long entries, String since, List<String> findings) {}
+        private static final int LISTED_MAX = 10_000;
+
+        /**
+         * @param findings the first {@link #LISTED_MAX} of them
+         */
+        private record Verification(
+                long entries, String since, long findingCount, List<String> findings) {}
 
         @Option(
                 names = "--since",
@@ -169,11 +176,13 @@ public final class AuditLogCommand {
                 AuditVerifyReply reply;
                 do {
                     reply = server.call(Rpcs.AUDIT_VERIFY, request.build());
-                    reply.getFindingsList()
-                            .forEach(
-                                    json
-                                            ? listed::add
-                                            : finding -> System.out.println(Printable.of(finding)));
+                    for (String finding : reply.getFindingsList()) {
+                        if (!json) {
+                            System.out.println(Printable.of(finding));
+                        } else if (listed.size() < LISTED_MAX) {
+                            listed.add(finding);
+                        }
+                    }
                     findings += reply.getFindingsCount();
                     entries += reply.getEntries();
                     oldestMs =
@@ -184,7 +193,8 @@ public final class AuditLogCommand {
                 } while (reply.hasCursor());
             }
             if (json) {
-                JsonOutput.print(new Verification(entries, AuditLine.time(oldestMs), listed));
+                JsonOutput.print(
+                        new Verification(entries, AuditLine.time(oldestMs), findings, listed));
             } else {
                 System.out.printf(
                         "%s since %s: %s%n",

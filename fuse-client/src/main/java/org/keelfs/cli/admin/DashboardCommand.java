@@ -18,6 +18,7 @@ import picocli.CommandLine.Option;
 /** The command {@code keelfs dashboard}. */
 @Command(
         name = "dashboard",
+        footer = "%nExample: keelfs dashboard",
         description = {
             "Prints a link to the dashboard of the cluster.",
             "The link works once, within ten minutes. The login ends after 12 hours.",

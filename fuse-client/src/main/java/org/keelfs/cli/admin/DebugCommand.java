@@ -37,6 +37,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs debug}. */
 @Command(
         name = "debug",
+        footer = "%nExample: keelfs debug collect",
         description = "Collects what a bug report needs.",
         subcommands = DebugCommand.Collect.class)
 public final class DebugCommand {

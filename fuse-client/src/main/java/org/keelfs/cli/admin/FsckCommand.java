@@ -26,6 +26,7 @@ import picocli.CommandLine.Spec;
 /** The command {@code keelfs fsck}. */
 @Command(
         name = "fsck",
+        footer = "%nExample: keelfs fsck --deep",
         description = {
             "Checks metadata, replicas and fragments against each other, while the cluster is in use.",
             "Changes nothing without --repair.",

@@ -21,6 +21,7 @@ import picocli.CommandLine.Spec;
 /** The command {@code keelfs heal}. */
 @Command(
         name = "heal",
+        footer = "%nExample: keelfs heal status",
         description = {
             "Shows, pauses and limits healing: the copying of replicas to other storage nodes.",
             "Without a subcommand, --rate changes the rate limit."

@@ -15,6 +15,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs metadata}. */
 @Command(
         name = "metadata",
+        footer = "%nExample: keelfs metadata backup /var/backups/keelfs",
         description = "Lists and removes metadata servers; makes and restores backups.",
         subcommands = {
             MetadataServersCommand.ListMembers.class,
@@ -26,7 +27,7 @@ public final class MetadataServersCommand {
     @Command(
             name = "list",
             description = {
-                "Lists the metadata servers with their roles: leader, follower or silent.",
+                "Lists the metadata servers with their roles: leader, follower or down.",
                 "LAG counts the committed log entries that a server has not confirmed."
             })
     static final class ListMembers implements Callable<Integer> {

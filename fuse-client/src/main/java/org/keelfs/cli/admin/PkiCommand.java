@@ -24,6 +24,7 @@ import picocli.CommandLine.Spec;
 /** The command {@code keelfs pki}. */
 @Command(
         name = "pki",
+        footer = "%nExample: keelfs pki issue --pki ./pki --host db2 node4=node",
         description = "Makes the cluster's authority and its certificates.",
         subcommands = {PkiCommand.Init.class, PkiCommand.Issue.class})
 public final class PkiCommand {
@@ -122,7 +123,7 @@ public final class PkiCommand {
                 Role role = Role.valueOf(text.substring(equals + 1).toUpperCase(Locale.ROOT));
                 if (role == Role.PERSON) {
                     throw new CliException(
-                            ExitCode.USAGE, "a person gets her certificate by `keelfs login`");
+                            ExitCode.USAGE, "a user gets her certificate by `keelfs login`");
                 }
                 return new Certificate(name, role);
             } catch (IndexOutOfBoundsException | IllegalArgumentException e) {

@@ -5,15 +5,18 @@ import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
 import org.keelfs.cli.session.AdminOptions;
 import org.keelfs.cli.session.UnitOptions;
+import org.keelfs.cli.session.VolumePath;
 import org.keelfs.report.QuotaReport;
 import org.keelfs.report.Units;
 import org.keelfs.rpc.Rpcs;
+import org.keelfs.wire.proto.QuotaProto.SetQuotaReply;
 import org.keelfs.wire.proto.QuotaProto.SetQuotaRequest;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -23,6 +26,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs quota}. */
 @Command(
         name = "quota",
+        footer = "%nExample: keelfs quota set /mnt/keelfs/projects --size 10G",
         description = "Limits the size and the number of files of a directory, a user or a group.",
         subcommands = {
             QuotaCommand.SetOne.class,
@@ -40,7 +44,7 @@ public final class QuotaCommand {
         @Parameters(
                 arity = "0..1",
                 paramLabel = "DIRECTORY",
-                description = "Path in the volume; / is the whole volume.")
+                description = VolumePath.HELP + "; / is the whole volume.")
         String directory = "";
 
         @Option(names = "--user", paramLabel = "USER", description = "Name or uid of the owner.")
@@ -86,6 +90,25 @@ public final class QuotaCommand {
             }
             return request;
         }
+
+        /** Tries the directory as a path in the volume first, and then as a path on a mount. */
+        void send(AdminOptions admin, SetQuotaRequest request) throws Exception {
+            try (var server = admin.connect()) {
+                SetQuotaReply reply = server.call(Rpcs.SET_QUOTA, request);
+                if (reply.getErrno() == Errno.ENOENT.number()
+                        && VolumePath.onMount(directory) instanceof VolumePath path) {
+                    path.requireCluster(admin.load().ca());
+                    reply =
+                            server.call(
+                                    Rpcs.SET_QUOTA,
+                                    request.toBuilder()
+                                            .setVolume(Objects.requireNonNull(path.volume(volume)))
+                                            .setDirectory(VolumePath.text(path.names()))
+                                            .build());
+                }
+                var _ = Rpcs.SET_QUOTA.orThrow(reply);
+            }
+        }
     }
 
     @Command(
@@ -119,9 +142,7 @@ public final class QuotaCommand {
             }
             SetQuotaRequest request =
                     target.request().setSize(size).setFiles(files == null ? 0 : files).build();
-            try (var server = admin.connect()) {
-                server.callOrThrow(Rpcs.SET_QUOTA, request);
-            }
+            target.send(admin, request);
             return ExitCode.OK;
         }
     }
@@ -134,9 +155,7 @@ public final class QuotaCommand {
         @Override
         public Integer call() throws Exception {
             SetQuotaRequest request = target.request().setRemove(true).build();
-            try (var server = admin.connect()) {
-                server.callOrThrow(Rpcs.SET_QUOTA, request);
-            }
+            target.send(admin, request);
             return ExitCode.OK;
         }
     }

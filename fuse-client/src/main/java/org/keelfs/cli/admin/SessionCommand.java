@@ -20,6 +20,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs session}. */
 @Command(
         name = "session",
+        footer = "%nExample: keelfs session evict 7",
         description =
                 "Lists the sessions of mounts, and evicts that of a host which will not return.",
         subcommands = {SessionCommand.ListSessions.class, SessionCommand.EvictSession.class})
@@ -42,7 +43,7 @@ public final class SessionCommand {
                 var table =
                         new Table()
                                 .left("ID", "MOUNT", "VOLUME", "STATE")
-                                .right("SILENT", "CONFLICTS");
+                                .right("LAST SEEN", "CONFLICTS");
                 for (var mount : mounts) {
                     table.add(
                             mount.session(),
@@ -61,7 +62,7 @@ public final class SessionCommand {
     @Command(
             name = "evict",
             description = {
-                "Ends the session of a silent host, and frees its locks and its removed files.",
+                "Ends the session of an unreachable host, and frees its locks and its removed files.",
                 "If the host returns after all, its unsaved bytes go to lost+found."
             })
     static final class EvictSession implements Callable<Integer> {
@@ -82,7 +83,7 @@ public final class SessionCommand {
                 boolean existed = reply.getErrno() == Errno.EBUSY.number();
                 if (existed) {
                     System.err.println(
-                            "waiting up to 15 s to see whether session " + id + " is silent");
+                            "waiting up to 15 s to see whether session " + id + " is unreachable");
                 }
                 for (int attempt = 1;
                         attempt < ATTEMPTS_MAX && reply.getErrno() == Errno.EBUSY.number();

@@ -27,9 +27,10 @@ import picocli.CommandLine.Option;
 /** The command {@code keelfs status}. */
 @Command(
         name = "status",
+        footer = "%nExample: keelfs status --json",
         description = {
             "Says whether the cluster is healthy, and shows its servers and all problems.",
-            "Healthy: data is safe, new data can be written, and nothing needs a person.",
+            "Healthy: data is safe, new data can be written, and nothing needs an administrator.",
             "Ends with exit code 8 otherwise."
         })
 public final class StatusCommand implements Callable<Integer> {
@@ -132,7 +133,11 @@ public final class StatusCommand implements Callable<Integer> {
     static Table metadataServers(StatusReply status) {
         var table = new Table().left("NAME", "ADDRESS", "ROLE").right("LAG");
         for (var server : ClusterReport.metadataServers(status)) {
-            table.add(server.name(), server.address(), server.role(), server.lagEntries());
+            table.add(
+                    server.name(),
+                    server.address(),
+                    server.role().replace("silent", "down"),
+                    server.lagEntries());
         }
         return table;
     }

@@ -33,6 +33,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs block}. */
 @Command(
         name = "block",
+        footer = "%nExample: keelfs block create disk --size 10G",
         description = "Makes and serves block devices: disks for virtual machines and databases.",
         subcommands = {
             BlockCommand.CreateDevice.class,
@@ -93,7 +94,7 @@ public final class BlockCommand {
 
     @Command(
             name = "resize",
-            description = "Changes the size. Clients see more room when they connect again.")
+            description = "Changes the size. Clients see more space when they connect again.")
     static final class ResizeDevice extends OnDevice {
         @Option(
                 names = "--size",

@@ -23,6 +23,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs cluster}. */
 @Command(
         name = "cluster",
+        footer = "%nExample: keelfs cluster invite --client --valid-for 1h",
         description = "Makes a cluster of hosts: one command on each of them.",
         subcommands = {
             ClusterCreate.class,

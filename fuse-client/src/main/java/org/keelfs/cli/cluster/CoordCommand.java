@@ -37,6 +37,7 @@ import picocli.CommandLine.Option;
 /** The command {@code keelfs coord}. */
 @Command(
         name = "coord",
+        footer = "%nExample: keelfs coord --nodes n1,n2,n3 --replication 3",
         description = {
             "Runs the metadata server for the storage nodes of `keelfs node --listen`, until Ctrl-C.",
             "Makes the volume \"main\" for put and get. For several hosts, see `keelfs cluster create`."

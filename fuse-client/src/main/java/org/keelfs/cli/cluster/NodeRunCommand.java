@@ -25,6 +25,7 @@ import picocli.CommandLine.Option;
 /** The command {@code keelfs node}. Without a subcommand it runs a storage node. */
 @Command(
         name = "node",
+        footer = "%nExample: keelfs node drain node4",
         description = {
             "Runs a storage node, or lists, drains, replaces and removes storage nodes.",
             "With --id and --listen, a node for `keelfs coord` on this host runs until Ctrl-C. For other hosts, see `keelfs cluster join`."

@@ -13,6 +13,7 @@ import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
+import org.keelfs.cli.session.VolumePath;
 import org.keelfs.cli.session.VolumeSession;
 import org.keelfs.model.Attributes;
 import org.keelfs.namespace.Acl;
@@ -27,6 +28,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs access}. */
 @Command(
         name = "access",
+        footer = "%nExample: keelfs access grant /mnt/keelfs/projects staff write",
         description = "Gives groups access to a tree of a volume, by ACLs.",
         subcommands = {
             AccessCommand.GrantAccess.class,
@@ -46,7 +48,7 @@ public final class AccessCommand {
     abstract static class OnTree implements Callable<Integer> {
         @Mixin VolumeSession.Options options = new VolumeSession.Options();
 
-        @Parameters(index = "0", paramLabel = "DIR", description = "Path in the volume.")
+        @Parameters(index = "0", paramLabel = "DIR", description = VolumePath.HELP + ".")
         String path = "";
 
         @Parameters(
@@ -58,6 +60,7 @@ public final class AccessCommand {
         /** Returns the exit code. Paths that are refused do not stop the change of the others. */
         int change(TreeChange change) throws IOException {
             var refused = new LinkedHashSet<String>();
+            path = options.locate(path);
             try (var session = options.open()) {
                 change.run(new TreeAccess(session), gid(session), refused::add);
             }
@@ -153,7 +156,7 @@ public final class AccessCommand {
     static final class ShowAccess implements Callable<Integer> {
         @Mixin VolumeSession.Options options = new VolumeSession.Options();
 
-        @Parameters(index = "0", paramLabel = "DIR", description = "Path in the volume.")
+        @Parameters(index = "0", paramLabel = "DIR", description = VolumePath.HELP + ".")
         String path = "";
 
         @Option(names = "--json", description = "Print a JSON array.")
@@ -162,6 +165,7 @@ public final class AccessCommand {
         @Override
         public Integer call() throws IOException {
             var lines = new ArrayList<ListedAccess>();
+            path = options.locate(path);
             try (var session = options.open()) {
                 Attributes inode = session.files().attributes(path);
                 for (Acl.AclRight right :

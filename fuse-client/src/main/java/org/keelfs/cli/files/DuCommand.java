@@ -26,6 +26,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs du}. */
 @Command(
         name = "du",
+        footer = "%nExample: keelfs du /mnt/keelfs/projects",
         description = {
             "Shows the size and the number of all files below directories, at once.",
             "If the first PATH is on a local mount, all are local paths. Otherwise, or with --dir, --config or --volume, all are paths in the volume."

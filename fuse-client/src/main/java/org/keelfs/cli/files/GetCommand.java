@@ -31,6 +31,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs get}. */
 @Command(
         name = "get",
+        footer = "%nExample: keelfs get docs/report.pdf report.pdf",
         description =
                 "Copies a file out of a volume, without a mount. It shows under its name when all"
                         + " of it is there.")

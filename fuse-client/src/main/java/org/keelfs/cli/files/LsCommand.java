@@ -8,6 +8,7 @@ import org.keelfs.base.Printable;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
+import org.keelfs.cli.session.VolumePath;
 import org.keelfs.cli.session.VolumeSession;
 import org.keelfs.client.volume.VolumeFiles;
 import org.keelfs.model.Attributes;
@@ -18,7 +19,10 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The command {@code keelfs ls}. */
-@Command(name = "ls", description = "Lists a directory of a volume, without a mount.")
+@Command(
+        name = "ls",
+        footer = "%nExample: keelfs ls -l /docs",
+        description = "Lists a directory of a volume, without a mount.")
 public final class LsCommand implements Callable<Integer> {
     @Mixin VolumeSession.Options options = new VolumeSession.Options();
 
@@ -26,7 +30,7 @@ public final class LsCommand implements Callable<Integer> {
             arity = "0..1",
             paramLabel = "PATH",
             defaultValue = "/",
-            description = "Path in the volume; default: ${DEFAULT-VALUE}.")
+            description = VolumePath.HELP + "; default: ${DEFAULT-VALUE}.")
     String path = "/";
 
     @Option(names = "-l", description = "With type, permissions, owner, size and time.")
@@ -42,6 +46,7 @@ public final class LsCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
+        path = options.locate(path);
         try (var session = options.open()) {
             if (json) {
                 JsonOutput.print(session.files().list(path).stream().map(LsCommand::row).toList());

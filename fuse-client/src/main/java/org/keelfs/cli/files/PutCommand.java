@@ -32,6 +32,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs put}. */
 @Command(
         name = "put",
+        footer = "%nExample: keelfs put report.pdf docs/report.pdf",
         description =
                 "Copies a file into a volume, without a mount. It shows under its name when all of"
                         + " it is durable, and replaces an older file. Missing directories are"

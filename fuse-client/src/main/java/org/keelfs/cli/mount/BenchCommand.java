@@ -23,6 +23,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs bench}. */
 @Command(
         name = "bench",
+        footer = "%nExample: keelfs bench /mnt/keelfs",
         description = {
             "Measures a directory, mounted or not, with one thread: sequential throughput, random I/O"
                     + " and metadata operations.",

@@ -31,6 +31,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs mount}. */
 @Command(
         name = "mount",
+        footer = "%nExample: keelfs mount main /mnt/keelfs",
         description = {
             "Mounts a volume and serves it until it is unmounted or stopped by a signal.",
             "`keelfs umount DIR`, SIGTERM and SIGINT save everything and unmount.",

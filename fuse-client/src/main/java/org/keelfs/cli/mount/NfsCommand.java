@@ -18,6 +18,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs nfs}. */
 @Command(
         name = "nfs",
+        footer = "%nExample: keelfs nfs export /mnt/keelfs --to 192.0.2.0/24",
         description =
                 "Exports mounts to hosts without Keelfs, over NFS 3 and 4. Needs Debian's packages"
                         + " nfs-ganesha and nfs-ganesha-vfs.",

@@ -15,6 +15,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs sync}. */
 @Command(
         name = "sync",
+        footer = "%nExample: keelfs sync /mnt/keelfs",
         description = {
             "Stores all changes of a mount, and waits for that.",
             "sync(1) does this only on a mount with the option syncfs.",
@@ -39,7 +40,7 @@ public final class SyncCommand implements Callable<Integer> {
                 default ->
                         new CliException(
                                 ExitCode.UNSAVED,
-                                "not all changes of %s are saved (%s); keelfs status names conflicts, and silent or full servers"
+                                "not all changes of %s are saved (%s); keelfs status names conflicts, and unreachable or full servers"
                                         .formatted(mountPoint, e.errno()));
             };
         }

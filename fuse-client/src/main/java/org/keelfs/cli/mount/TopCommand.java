@@ -34,6 +34,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs top}. */
 @Command(
         name = "top",
+        footer = "%nExample: keelfs top /mnt/keelfs",
         description = {
             "Shows throughput, operations per second, p99 latency and blocked operations.",
             "Without DIR all mounts of the cluster; with DIR the processes on that mount.",

@@ -23,6 +23,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs umount}. */
 @Command(
         name = "umount",
+        footer = "%nExample: keelfs umount /mnt/keelfs",
         description = {
             "Unmounts, and waits until everything is saved. Fails while a program uses the mount.",
             "After 30 s without progress it names the unsaved files, and ends with exit code 3.",

@@ -17,6 +17,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs waits}. */
 @Command(
         name = "waits",
+        footer = "%nExample: keelfs waits /mnt/keelfs",
         description = {
             "Says what the programs on a mount wait for.",
             "Users other than root see their own programs."

@@ -16,6 +16,7 @@ import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
+import org.keelfs.cli.session.VolumePath;
 import org.keelfs.cli.session.VolumeSession;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.pack.ChunkPlaces;
@@ -35,6 +36,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs layout}. */
 @Command(
         name = "layout",
+        footer = "%nExample: keelfs layout /archive/monday.tar",
         description = "Shows each chunk of a file with its form, SHA-256 and nodes.")
 public final class LayoutCommand implements Callable<Integer> {
     private static final long SECTOR = SectorRun.SECTOR_BYTES;
@@ -48,7 +50,7 @@ public final class LayoutCommand implements Callable<Integer> {
 
     @Mixin VolumeSession.Options options = new VolumeSession.Options();
 
-    @Parameters(paramLabel = "FILE", description = "Path in the volume.")
+    @Parameters(paramLabel = "FILE", description = VolumePath.HELP + ".")
     String path = "";
 
     @Option(names = "--json", description = "Print a JSON array.")
@@ -121,6 +123,7 @@ public final class LayoutCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         List<ListedChunk> chunks;
+        path = options.locate(path);
         try (var session = options.open("(layout)", SETTINGS);
                 Packer packer = session.packer()) {
             Attributes file = session.files().attributes(path);

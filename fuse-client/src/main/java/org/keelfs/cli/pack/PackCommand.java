@@ -5,6 +5,8 @@ import picocli.CommandLine.Command;
 /** The command {@code keelfs pack}. */
 @Command(
         name = "pack",
-        description = "Stores cold files with parity instead of replicas, in about half the space.",
+        footer = "%nExample: keelfs pack rule /archive --after 7d --parity 4+2 --lz4",
+        description =
+                "Stores cold files with erasure coding instead of replicas, in about half the space.",
         subcommands = {PackRuleCommand.class, PackRunCommand.class, PackStatusCommand.class})
 public final class PackCommand {}

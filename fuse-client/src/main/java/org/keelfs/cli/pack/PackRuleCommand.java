@@ -11,6 +11,7 @@ import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
+import org.keelfs.cli.session.VolumePath;
 import org.keelfs.cli.session.VolumeSession;
 import org.keelfs.client.pack.Packer;
 import org.keelfs.config.Quantity;
@@ -34,13 +35,15 @@ final class PackRuleCommand implements Callable<Integer> {
     @Parameters(
             arity = "0..1",
             paramLabel = "DIR",
-            description = "Path in the volume, not on a mount.")
+            description = VolumePath.HELP + ", not on a mount.")
     @Nullable String directory;
 
     @Override
     public Integer call() throws IOException {
         PackRule rule =
-                directory == null ? null : wanted.rule(PackRuleSet.normalize(directory), AFTER);
+                directory == null
+                        ? null
+                        : wanted.rule(PackRuleSet.normalize(options.locate(directory)), AFTER);
         if (rule == null) {
             throw new CliException(
                     ExitCode.USAGE,
@@ -105,12 +108,12 @@ final class PackRuleCommand implements Callable<Integer> {
     static final class RemoveRule implements Callable<Integer> {
         @Mixin VolumeSession.Options options = new VolumeSession.Options();
 
-        @Parameters(paramLabel = "DIR", description = "Path in the volume.")
+        @Parameters(paramLabel = "DIR", description = VolumePath.HELP + ".")
         String directory = "";
 
         @Override
         public Integer call() throws IOException {
-            String path = PackRuleSet.normalize(directory);
+            String path = PackRuleSet.normalize(options.locate(directory));
             try (var session = options.open()) {
                 PackRuleSet before = PackRuleSet.read(session);
                 PackRuleSet after = before.without(path);

@@ -17,6 +17,7 @@ import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.session.AdminConnection;
 import org.keelfs.cli.session.AdminOptions;
+import org.keelfs.cli.session.VolumePath;
 import org.keelfs.cli.session.VolumeSession;
 import org.keelfs.client.api.FileLock;
 import org.keelfs.client.api.OpenFlags;
@@ -43,7 +44,7 @@ final class PackRunCommand implements Callable<Integer> {
     @Parameters(
             arity = "0..1",
             paramLabel = "PATH",
-            description = "Path in the volume; default: all that has a rule.")
+            description = VolumePath.HELP + "; default: all that has a rule.")
     @Nullable String path;
 
     @Option(
@@ -59,7 +60,7 @@ final class PackRunCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
-        String top = PackRuleSet.normalize(path == null ? "/" : path);
+        String top = PackRuleSet.normalize(path == null ? "/" : options.locate(path));
         PackRule given = wanted.rule(top, Duration.ZERO);
         if (given != null && path == null) {
             throw new CliException(ExitCode.USAGE, "--parity needs a PATH, in front of --dedup");

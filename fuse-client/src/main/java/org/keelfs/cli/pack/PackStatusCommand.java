@@ -9,6 +9,7 @@ import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
 import org.keelfs.cli.session.AdminConnection;
 import org.keelfs.cli.session.AdminOptions;
+import org.keelfs.cli.session.VolumePath;
 import org.keelfs.cli.session.VolumeSession;
 import org.keelfs.client.pack.Packer;
 import org.keelfs.client.volume.VolumeFiles;
@@ -33,7 +34,8 @@ final class PackStatusCommand implements Callable<Integer> {
             arity = "0..1",
             paramLabel = "PATH",
             description =
-                    "Path in the volume; default: the cluster for an administrator, else the volume.")
+                    VolumePath.HELP
+                            + "; default: the cluster for an administrator, else the volume.")
     @Nullable String path;
 
     @Option(names = "--json", description = "Print one JSON object.")
@@ -77,7 +79,9 @@ final class PackStatusCommand implements Callable<Integer> {
                 isOfVolume ? null : AdminOptions.tryConnect(options.paths())) {
             savings =
                     server == null
-                            ? ofTree(PackRuleSet.normalize(path == null ? "/" : path))
+                            ? ofTree(
+                                    PackRuleSet.normalize(
+                                            path == null ? "/" : options.locate(path)))
                             : ofCluster(PackReport.of(server.status()));
         }
         if (json) {

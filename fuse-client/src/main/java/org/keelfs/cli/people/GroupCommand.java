@@ -12,6 +12,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs group}. */
 @Command(
         name = "group",
+        footer = "%nExample: keelfs group join staff alice",
         description = "Adds and shows groups of users.",
         subcommands = {
             GroupCommand.Add.class,

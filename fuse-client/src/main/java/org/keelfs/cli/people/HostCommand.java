@@ -15,6 +15,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs host}. */
 @Command(
         name = "host",
+        footer = "%nExample: keelfs host set web1-client1 --role reader --uids 1000-1999",
         description = "Shows and limits the rights of the hosts that mount.",
         subcommands = {HostCommand.ListAll.class, HostCommand.SetRights.class})
 public final class HostCommand {

@@ -9,6 +9,7 @@ import picocli.CommandLine.Command;
 /** The command {@code keelfs logout}. */
 @Command(
         name = "logout",
+        footer = "%nExample: keelfs logout",
         description =
                 "Deletes your certificate and your keys from this device. Running mounts go on until you unmount them.")
 public final class LogOutCommand implements Callable<Integer> {

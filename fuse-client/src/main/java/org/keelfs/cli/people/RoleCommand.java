@@ -12,6 +12,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs role}. */
 @Command(
         name = "role",
+        footer = "%nExample: keelfs role grant staff projects writer",
         description =
                 "Gives users and groups their roles in volumes. The highest role of a user counts.",
         subcommands = {

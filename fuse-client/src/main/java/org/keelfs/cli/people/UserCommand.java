@@ -10,7 +10,8 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs user}. */
 @Command(
         name = "user",
-        description = "Adds and shows the people who may log in.",
+        footer = "%nExample: keelfs user add alice --volume main",
+        description = "Adds and shows the users who may log in.",
         subcommands = {
             UserAdd.class,
             UserCommand.ListAll.class,

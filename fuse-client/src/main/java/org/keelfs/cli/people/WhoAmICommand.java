@@ -16,6 +16,7 @@ import picocli.CommandLine.Option;
 /** The command {@code keelfs whoami}. */
 @Command(
         name = "whoami",
+        footer = "%nExample: keelfs whoami --json",
         description =
                 "Shows your user, groups and roles, and the address for a login on another device.")
 public final class WhoAmICommand implements Callable<Integer> {

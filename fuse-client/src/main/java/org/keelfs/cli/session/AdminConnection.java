@@ -247,6 +247,7 @@ public final class AdminConnection implements AutoCloseable {
                 });
     }
 
+    /** The quotas of all volumes, with their usage. */
     public List<QuotaReport> quotas() {
         return QuotaReport.all(
                 request -> {

@@ -33,6 +33,7 @@ public final class AdminOptions {
         return dir != null || config != null;
     }
 
+    /** The files of this host, or those of {@code --dir}. */
     public InstallPaths paths() {
         return InstallPaths.of(dir);
     }
@@ -65,12 +66,14 @@ public final class AdminOptions {
         return connect();
     }
 
+    /** Whether the caller has only a user's login, and no administrator's files. */
     public boolean isPerson() {
         return !isGiven()
                 && LoginFiles.ofThisUser().isLoggedIn()
                 && !(Files.isReadable(paths().admin()) && Files.isReadable(load().key()));
     }
 
+    /** Reads the administrator's settings. Throws {@link CliException} if this host has none. */
     public AdminConfig load() {
         if (!isGiven() && Files.notExists(paths().admin())) {
             throw new CliException(

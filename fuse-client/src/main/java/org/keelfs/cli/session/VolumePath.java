@@ -6,12 +6,17 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.FsException;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.host.MountTable.VolumeMount;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.client.activity.MountInspector;
 import org.keelfs.client.volume.VolumeFiles;
+import org.keelfs.fuse.kernel.MountQuestions;
 import org.keelfs.model.Name;
+import org.keelfs.security.tls.PeerIdentity;
+import org.keelfs.security.tls.TlsIdentity;
 
 /**
  * A path that a user names: on a mount of this host, or else from the root of a volume. It need not
@@ -21,6 +26,9 @@ import org.keelfs.model.Name;
  * @param mount null for a path from the root of a volume
  */
 public record VolumePath(List<Name> names, @Nullable VolumeMount mount) {
+    /** The help text of an argument of {@link VolumeSession.Options#locate}. */
+    public static final String HELP = "Path in the volume, or absolute path on a mount";
+
     /** Follows the symbolic links that lead to a mount, and none in it. */
     public static VolumePath parse(String text) throws IOException {
         if (text.isEmpty()) {
@@ -47,6 +55,53 @@ public record VolumePath(List<Name> names, @Nullable VolumeMount mount) {
                     text + " is not on a mount of Keelfs; the root of a volume is /");
         }
         return new VolumePath(names, null);
+    }
+
+    /** The path if the text is absolute and lies on a mount, else null. */
+    public static @Nullable VolumePath onMount(String text) throws IOException {
+        VolumePath path = text.startsWith("/") ? parse(text) : null;
+        return path == null || path.mount == null ? null : path;
+    }
+
+    /**
+     * The volume of the mount, else the named one.
+     *
+     * @param named the value of {@code --volume}
+     * @throws CliException if the two differ
+     */
+    public @Nullable String volume(@Nullable String named) {
+        if (mount != null && named != null && !named.equals(mount.volume())) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "%s is on a mount of the volume %s, not of %s"
+                            .formatted(this, mount.volume(), named));
+        }
+        return mount == null ? named : mount.volume();
+    }
+
+    /**
+     * Refuses a mount of another cluster, which may have a volume and a path of the same names.
+     *
+     * @param ca the certificate authority of the cluster that the command uses
+     */
+    public void requireCluster(Path ca) throws IOException {
+        if (mount == null) {
+            return;
+        }
+        String cluster;
+        try {
+            cluster = MountQuestions.ask(mount.point(), MountInspector.CLUSTER);
+        } catch (FsException e) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "the mount at %s does not name its cluster: give --volume %s and the path %s"
+                            .formatted(mount.point(), mount.volume(), text(names)));
+        }
+        if (!cluster.equals(PeerIdentity.fingerprintOf(TlsIdentity.readCertificate(ca)))) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    mount.point() + " is a mount of another cluster: give its --dir or --config");
+        }
     }
 
     /** A path from the root of a volume, as text. */

@@ -16,7 +16,6 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
 import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.LoginFiles;
-import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.host.Owner;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
@@ -174,17 +173,37 @@ public final class VolumeSession implements AutoCloseable {
             other.dir = dir;
             other.config = config;
             other.transport = transport;
-            other.volume = volume;
-            if (path.mount() instanceof MountTable.VolumeMount mount) {
-                if (volume != null && !volume.equals(mount.volume())) {
-                    throw new CliException(
-                            ExitCode.USAGE,
-                            "%s is on a mount of the volume %s, not of %s"
-                                    .formatted(path, mount.volume(), volume));
-                }
-                other.volume = mount.volume();
-            }
+            other.volume = path.volume(volume);
             return other;
+        }
+
+        /**
+         * Turns an absolute path on a mount into a path in its volume, and makes these options name
+         * that volume. A path that exists in the volume of the options stays as it is: a volume
+         * that is mounted on /home may have a directory /home.
+         */
+        public String locate(String text) throws IOException {
+            VolumePath path = VolumePath.onMount(text);
+            if (path == null || exists(text)) {
+                return text;
+            }
+            volume = path.volume(volume);
+            path.requireCluster(hostSettings().ca());
+            return VolumePath.text(path.names());
+        }
+
+        private boolean exists(String path) throws IOException {
+            try (var session = open()) {
+                var _ = session.files().attributes(path);
+                return true;
+            } catch (RuntimeException e) {
+                // The user may have no right to the default volume, or there is none.
+                if (List.of(ExitCode.NOT_FOUND, ExitCode.REFUSED, ExitCode.USAGE)
+                        .contains(ExitCode.of(e))) {
+                    return false;
+                }
+                throw e;
+            }
         }
 
         public VolumeSession open() throws IOException {
@@ -274,10 +293,12 @@ public final class VolumeSession implements AutoCloseable {
         return stack;
     }
 
+    /** Asks the metadata server for the ids or names of users and groups. */
     public List<NamedId> resolve(ResolveNamesRequest.Builder request) {
         return stack.resolve(request.build());
     }
 
+    /** The block devices of the volume, as this command's user sees them. */
     public BlockDevices devices() {
         return devices;
     }

@@ -27,6 +27,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs snapshot}. */
 @Command(
         name = "snapshot",
+        footer = "%nExample: keelfs snapshot create monday",
         description = "Keeps read-only copies of a whole volume under .snapshots in its root.",
         subcommands = {
             SnapshotCommand.CreateSnapshot.class,

@@ -29,6 +29,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs watch}. */
 @Command(
         name = "watch",
+        footer = "%nExample: keelfs watch /mnt/keelfs/incoming",
         description = {
             "Prints what any host changes below a directory, until Ctrl-C.",
             "The events are create, remove, rename, exchange, write and attributes. The line 'lost' says that some are missing."

@@ -33,6 +33,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs batch}. */
 @Command(
         name = "batch",
+        footer = "%nExample: keelfs batch changes.txt",
         description = {
             "Changes many names in few round trips, without a mount. Prints the number of each line, and OK or its errno.",
             "The lines are: mkdir PATH, create PATH, unlink PATH, rmdir PATH, rename OLD NEW, noreplace OLD NEW, exchange ONE OTHER, link OLD NEW, symlink TARGET NEW. \\xHH stands for any byte."

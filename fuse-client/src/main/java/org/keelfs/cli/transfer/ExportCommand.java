@@ -20,6 +20,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs export}. */
 @Command(
         name = "export",
+        footer = "%nExample: keelfs export monday >monday.tar",
         description = "Writes a snapshot to standard output as a tar stream, without a mount.")
 public final class ExportCommand implements Callable<Integer> {
     @Mixin VolumeSession.Options options = new VolumeSession.Options();

@@ -27,6 +27,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs import}. */
 @Command(
         name = "import",
+        footer = "%nExample: keelfs import /srv/projects --to projects",
         description =
                 "Copies a tar stream or a local directory into a volume, without a mount. Run it again after an interruption.")
 public final class ImportCommand implements Callable<Integer> {

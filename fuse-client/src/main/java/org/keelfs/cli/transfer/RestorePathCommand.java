@@ -45,6 +45,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs restore}. */
 @Command(
         name = "restore",
+        footer = "%nExample: keelfs restore /mnt/keelfs/report.odt --from monday",
         description = {
             "Brings back a file or a tree from a snapshot. No byte is copied.",
             "With the role root it first takes a snapshot, overwrites files, and without --to removes what is newer. Other users remove nothing."

@@ -31,6 +31,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs versions}. */
 @Command(
         name = "versions",
+        footer = "%nExample: keelfs versions /mnt/keelfs/report.odt",
         description =
                 "Lists each snapshot in which a file differs from the snapshot before, also if the file is deleted now.")
 public final class VersionsCommand implements Callable<Integer> {

@@ -30,6 +30,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs volume}. */
 @Command(
         name = "volume",
+        footer = "%nExample: keelfs volume create projects --replicas 3 --chunk-size 64M",
         description =
                 "Makes, shares and removes volumes: file systems of their own, each with its key.",
         subcommands = {

@@ -30,7 +30,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "passwd",
         description = {
-            "Changes the password of an ordinary volume. Its key stays, so mounts and people's logins go on.",
+            "Changes the password of an ordinary volume. Its key stays, so mounts and users' logins go on.",
             "Without --new-password-file, a generated password replaces the old one in its file. After an interruption, run the same command again."
         })
 final class VolumePasswd implements Callable<Integer> {

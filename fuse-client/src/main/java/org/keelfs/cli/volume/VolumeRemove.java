@@ -32,7 +32,7 @@ import picocli.CommandLine.Parameters;
         name = "remove",
         description = {
             "Removes a volume with all its files and snapshots, for ever. Asks for the volume's name first.",
-            "An administrator removes any volume, and a person her own private ones. The server frees the space in steps, also after Ctrl-C."
+            "An administrator removes any volume, and a user her own private ones. The server frees the space in steps, also after Ctrl-C."
         })
 final class VolumeRemove implements Callable<Integer> {
     /** Between two looks at the progress. */

@@ -2,6 +2,7 @@ package org.keelfs.client.activity;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -16,6 +17,7 @@ import org.keelfs.client.activity.Activity.Done;
 import org.keelfs.client.activity.Activity.Kind;
 import org.keelfs.metrics.Latencies;
 import org.keelfs.model.Name;
+import org.keelfs.process.Release;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.LatenciesValue;
 import org.keelfs.wire.proto.MetadataProto.MountReport;
@@ -49,6 +51,9 @@ public final class MountInspector implements Inspector {
      * syncfs(2) does.
      */
     public static final String SYNC = "system.keelfs.sync";
+
+    /** Extended attribute with the fingerprint of the cluster's certificate authority, in ASCII. */
+    public static final String CLUSTER = "system.keelfs.cluster";
 
     private static final Logger LOG = LoggerFactory.getLogger(MountInspector.class);
 
@@ -94,7 +99,7 @@ public final class MountInspector implements Inspector {
 
     private final String host;
     private final String directory;
-    private final String version;
+    private final String cluster;
     private final Activity activity;
     private final WaitReasons reasons;
     private final LongSupplier certificateUntilMs;
@@ -110,13 +115,14 @@ public final class MountInspector implements Inspector {
 
     /**
      * @param directory where the volume is mounted
+     * @param cluster the answer to {@link #CLUSTER}
      * @param certificateUntilMs end of the mount's certificate, milliseconds since 1970
      * @param isPrivate the reports and the log name no file and no program
      */
     public MountInspector(
             String host,
             String directory,
-            String version,
+            String cluster,
             Activity activity,
             WaitReasons reasons,
             LongSupplier certificateUntilMs,
@@ -124,7 +130,7 @@ public final class MountInspector implements Inspector {
         this.isPrivate = isPrivate;
         this.host = host;
         this.directory = directory;
-        this.version = version;
+        this.cluster = cluster;
         this.activity = activity;
         this.reasons = reasons;
         this.certificateUntilMs = certificateUntilMs;
@@ -133,7 +139,10 @@ public final class MountInspector implements Inspector {
     /** Whether this attribute of the root directory is a question to the mount. */
     public static boolean isQuestion(Name attribute) {
         String text = attribute.toString();
-        return text.equals(WAITS) || text.equals(PROCESSES) || text.equals(SYNC);
+        return text.equals(WAITS)
+                || text.equals(PROCESSES)
+                || text.equals(SYNC)
+                || text.equals(CLUSTER);
     }
 
     /**
@@ -142,6 +151,9 @@ public final class MountInspector implements Inspector {
      */
     @Override
     public byte[] answer(Name question, int uid, int thread) {
+        if (question.toString().equals(CLUSTER)) {
+            return cluster.getBytes(StandardCharsets.US_ASCII);
+        }
         List<?> answer =
                 question.toString().equals(WAITS)
                         ? waits(
@@ -266,7 +278,7 @@ public final class MountInspector implements Inspector {
                 MountReport.newBuilder()
                         .setHost(host)
                         .setDirectory(shortened(directory))
-                        .setVersion(version)
+                        .setVersion(Release.VERSION)
                         .addAllWaits(reported)
                         .setTimeMs(System.currentTimeMillis())
                         .setCertificateUntilMs(certificateUntilMs.getAsLong());

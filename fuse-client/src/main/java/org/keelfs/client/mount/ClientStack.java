@@ -54,7 +54,6 @@ import org.keelfs.join.CertificateRenewer;
 import org.keelfs.metrics.Meters;
 import org.keelfs.metrics.MetricsEndpoint;
 import org.keelfs.model.InodeId;
-import org.keelfs.process.Release;
 import org.keelfs.rpc.LeaderFinder;
 import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcHandler;
@@ -62,6 +61,7 @@ import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.RpcTransport;
 import org.keelfs.rpc.Rpcs;
+import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.proto.MetadataProto.DiagnoseReply;
@@ -315,7 +315,8 @@ public final class ClientStack implements AutoCloseable {
         }
     }
 
-    private MountInspector newInspector(String directory, Activity activity, ChunkIo io) {
+    private MountInspector newInspector(String directory, Activity activity, ChunkIo io)
+            throws IOException {
         var reasons =
                 new WaitReasons(
                         new InodeId(session.volume().getRoot()),
@@ -328,7 +329,7 @@ public final class ClientStack implements AutoCloseable {
         return new MountInspector(
                 Host.name(),
                 plainNames.reported(directory),
-                Release.VERSION,
+                PeerIdentity.fingerprintOf(TlsIdentity.readCertificate(config.ca())),
                 activity,
                 reasons,
                 transport::certificateUntilMs,
