@@ -26,7 +26,7 @@ groups:
       - alert: KeelfsNodeDown
         expr: keelfs_node_up == 0
         for: 1m
-        annotations: { summary: "Storage node {{ $labels.node }} is silent: start it, or replace its disk" }
+        annotations: { summary: "Storage node {{ $labels.node }} is down: start it, or replace its disk" }
       - alert: KeelfsUnderReplicated
         expr: sum(keelfs_cluster_under_replicated_chunks) > 0
         for: 10m

@@ -119,7 +119,7 @@ function showNodes(cluster) {
   fill($('nodes'), nodes.map((node) => [
     noted(label(node, nodes), node.address),
     node.rack || '-',
-    [node.state === 'silent' ? `silent for ${Math.round(node.silentSeconds)} s` : node.state, STATES[node.state] ?? ''],
+    [node.state === 'silent' ? `down for ${Math.round(node.silentSeconds)} s` : node.state, STATES[node.state] ?? ''],
     node.diskFailing ? ['failing: replace it', 'bad']
       : node.diskErrors ? [plural(node.diskErrors, 'error'), 'bad'] : ['good', 'good'],
     scrub(node),
@@ -154,14 +154,14 @@ function changes(node, name) {
   }
   return make('span', { class: 'buttons' },
     button('drain', 'Drain', `Move all chunks of ${name} to other nodes? It serves meanwhile, and can be switched off when it is empty.`),
-    button('maintenance', 'Maintenance', `Announce one hour of maintenance for ${name}? Its chunks are not copied when it is silent.`));
+    button('maintenance', 'Maintenance', `Announce one hour of maintenance for ${name}? Its chunks are not copied when it is down.`));
 }
 
 function showServers(servers) {
   fill($('servers'), servers.map((server) => [
     server.name,
     server.address,
-    server.role === 'silent' ? [`silent for ${Math.round(server.silentSeconds)} s`, 'bad'] : [server.role, 'good'],
+    server.role === 'silent' ? [`down for ${Math.round(server.silentSeconds)} s`, 'bad'] : [server.role, 'good'],
     server.lagEntries.toLocaleString('en'),
     server.diskFull ? ['full', 'bad'] : '-',
     moment(server.lastErrorMs),
@@ -172,7 +172,7 @@ function showMounts(mounts) {
   fill($('mounts'), mounts.map((mount) => {
     const all = Object.entries(mount.operations);
     const slowest = all.filter(([, now]) => now.perSecond).sort((a, b) => b[1].p99Ms - a[1].p99Ms)[0];
-    const silent = mount.silentSeconds > 15 ? [`silent for ${Math.round(mount.silentSeconds)} s`, 'bad'] : null;
+    const silent = mount.silentSeconds > 15 ? [`unreachable for ${Math.round(mount.silentSeconds)} s`, 'bad'] : null;
     return [
       noted(mount.mount, mount.address.replace(/^.*\//, '')),
       mount.volume,

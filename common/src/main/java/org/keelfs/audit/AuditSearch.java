@@ -37,7 +37,7 @@ public record AuditSearch(AuditTables rows, AuditReadRequest request) {
     private AuditReadReply forward() {
         long cursor = request.hasCursor() ? request.getCursor() : lastBefore(request.getSinceMs());
         long newest = new AuditChains(rows).lastNumber();
-        // Behind the end of the shorter list, records of its chain may be missing.
+        // Beyond the end of the shorter list, records of its chain may be missing.
         long complete = Long.MAX_VALUE;
         var found = new TreeMap<Long, byte[]>();
         for (int chain = 0; chain < AuditChains.CHAINS; chain++) {

@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The deadlines of operations, by {@link System#nanoTime}. A deadline passes only after a whole
- * timeout without progress, so an operation on a narrow line takes as long as its bytes need. The
+ * timeout without progress, so an operation on a slow link takes as long as its bytes need. The
  * timeout also begins again after a pause of this process. Thread-safe.
  */
 public record Deadlines(long timeoutMs, TransferProgress progress) {

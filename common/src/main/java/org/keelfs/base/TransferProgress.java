@@ -1,9 +1,8 @@
 package org.keelfs.base;
 
 /**
- * Tells whether bytes are moving over a narrow line. Only a frame that takes a noticeable time
- * makes progress in this sense. So on a fast line there is none, and all timeouts are exact.
- * Thread-safe.
+ * Tells whether bytes are moving over a slow link. Only a frame that takes a noticeable time makes
+ * progress in this sense. So on a fast line there is none, and all timeouts are exact. Thread-safe.
  */
 @FunctionalInterface
 public interface TransferProgress {

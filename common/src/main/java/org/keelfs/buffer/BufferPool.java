@@ -278,7 +278,7 @@ public final class BufferPool implements AutoCloseable {
 
     private BudgetExceededException exceeded(int length) {
         return new BudgetExceededException(
-                "buffer pool %s: no room for %d bytes, %d of %d are in use"
+                "buffer pool %s: no space for %d bytes, %d of %d are in use"
                         .formatted(name, length, bytesInUse(), budgetBytes));
     }
 

@@ -24,7 +24,7 @@ public final class LeaseTable {
     /** A suspended session is evicted after 7 days. */
     public static final long SUSPENDED_NS_MAX = 7 * 86_400_000_000_000L;
 
-    /** Files that a mount flushes together on a slow line. */
+    /** Files that a mount flushes together on a slow link. */
     private static final int EXCUSED_RECALLS_MAX = 16;
 
     private final LeaseTableConfig config;
@@ -434,7 +434,7 @@ public final class LeaseTable {
                 continue;
             }
             if (servedNs >= s.silenceDeadlineNs(config)) {
-                expire(s, s.condemned ? UNRETURNED : "it is silent", out);
+                expire(s, s.condemned ? UNRETURNED : "it is unreachable", out);
             } else if (servedNs >= s.stallDeadlineNs(config)) {
                 // The session learns this at its next renewal. The session may use its leases
                 // until the last one ends.

@@ -15,7 +15,7 @@ public enum Metric {
     RPC_CALLS("keelfs_rpc_calls", "Calls sent", "method"),
     RPC_REQUESTS("keelfs_rpc_requests", "Requests received"),
     RPC_REFUSED("keelfs_rpc_refused", "Requests refused because of the role of their sender"),
-    RPC_BUSY("keelfs_rpc_busy", "Calls and requests that ended BUSY, because there was no room"),
+    RPC_BUSY("keelfs_rpc_busy", "Calls and requests that ended BUSY, because there was no space"),
     RPC_BYTES("keelfs_rpc_bytes", "Bytes of frames", "kind"),
     BUFFER_USED("keelfs_buffer_used_bytes", "Blocks of a buffer pool in use", "pool"),
     BUFFER_BUDGET("keelfs_buffer_budget_bytes", "Limit of a buffer pool", "pool"),

@@ -91,7 +91,7 @@ public final class EarlyChunks {
         }
         InodeRow file = tables.inode(inode);
         if (file != null && file.attributes().allocatedSectors() > 0) {
-            return; // A changed client must not erase a file that it has written long ago.
+            return; // A malicious client must not erase a file that it has written long ago.
         }
         tables.deleteChunkAt(inode, 0);
         Chunks.release(tables, chunk.id());

@@ -63,7 +63,7 @@ public record SetXattrCommand(InodeId inode, Name name, byte[] value, int flags,
         require(
                 total <= Xattrs.TOTAL_BYTES_MAX,
                 Errno.ENOSPC,
-                "the inode has no room for more attributes");
+                "the inode has no space for more attributes");
         return new Plan(row, acl);
     }
 

@@ -31,7 +31,7 @@ public final class OpenPort implements AutoCloseable {
     /** Connections that {@link Visit#keep} has taken out of these. */
     private static final int KEPT_MAX = 100;
 
-    /** Time for a whole connection, also over a slow line. */
+    /** Time for a whole connection, also over a slow link. */
     private static final long CONNECTION_NS = TimeUnit.SECONDS.toNanos(20);
 
     private static final int SWEEP_MS = 1_000;

@@ -8,7 +8,7 @@ import org.keelfs.model.NodeId;
 /**
  * The state of one round in a driver over TCP: the requests that are on their way, and the round's
  * own time. Each request ends with an answer or a failure, so a second copy could only wait behind
- * the first. The round's time stands still while one of these requests waits for a narrow line.
+ * the first. The round's time stands still while one of these requests waits for a slow link.
  * Confined to its round's thread or lock.
  */
 public final class RequestsInFlight {

@@ -173,7 +173,7 @@ public class CatchUp extends AskingRound<CatchUpOutcome> {
         switch (running.result()) {
             case null -> {
                 if (running.isTargetFull()) {
-                    finish(new CatchUpOutcome.Failed("no room"), out);
+                    finish(new CatchUpOutcome.Failed("no space"), out);
                 }
             }
             case FixTransfer.Result.Applied(int delta) -> {
@@ -295,7 +295,7 @@ public class CatchUp extends AskingRound<CatchUpOutcome> {
     @Override
     protected CatchUpOutcome timedOut(List<NodeId> silent) {
         return new CatchUpOutcome.Failed(
-                "silent: " + (transfer == null ? silent : transfer.silent()));
+                "down: " + (transfer == null ? silent : transfer.silent()));
     }
 
     @Override

@@ -238,11 +238,11 @@ public record ClusterHealth(StatusReply status) {
         long free = status.getMetadataFreeBytes();
         if (free == 0 && status.getMetadataTotalBytes() > 0) {
             String text =
-                    "the disk of the metadata server is full, and no file can be created: make room on it";
+                    "the disk of the metadata server is full, and no file can be created: free space on it";
             all.add(new Concern("metadata:full", text, Duration.ZERO));
         } else if (free * 100 < status.getMetadataTotalBytes() * FREE_MIN) {
             String text =
-                    "the disk of the metadata server is almost full, with %s left: make room on it"
+                    "the disk of the metadata server is almost full, with %s left: free space on it"
                             .formatted(Units.bytes(free));
             all.add(new Concern("metadata:space", text, Duration.ZERO));
         }
@@ -272,7 +272,7 @@ public record ClusterHealth(StatusReply status) {
             String name = member.getMember().getName();
             if (isSilent(member)) {
                 String text =
-                        "metadata server %s has been silent for %s: start it, or run keelfs metadata remove %s"
+                        "metadata server %s has been down for %s: start it, or run keelfs metadata remove %s"
                                 .formatted(
                                         name,
                                         Units.time(Duration.ofMillis(member.getSilentMs())),
@@ -296,7 +296,7 @@ public record ClusterHealth(StatusReply status) {
             }
             if (member.getDiskFull() && !member.getLeader()) { // The leader's: see addMetadata.
                 String text =
-                        "the disk of metadata server %s is full: make room on it".formatted(name);
+                        "the disk of metadata server %s is full: free space on it".formatted(name);
                 all.add(new Concern("member-full:" + name, text, Duration.ZERO));
             }
         }
@@ -347,7 +347,7 @@ public record ClusterHealth(StatusReply status) {
                 || node.getState() == NodeState.HEALING_AWAY
                 || drainedAndOff) {
             String text =
-                    "%s has been silent for %s: start it, or %s"
+                    "%s has been down for %s: start it, or %s"
                             .formatted(
                                     name,
                                     Units.time(Duration.ofMillis(node.getSilentMs())),
@@ -467,7 +467,7 @@ public record ClusterHealth(StatusReply status) {
     private static void addShared(List<Concern> all, long chunks, String where) {
         if (chunks > 0) {
             String text =
-                    "%s several replicas %s: they move when others have room"
+                    "%s several replicas %s: they move when others have space"
                             .formatted(Plural.of(chunks, "chunk has", "chunks have"), where);
             all.add(new Concern("shared:" + where, text, Duration.ofDays(1)));
         }
@@ -478,9 +478,9 @@ public record ClusterHealth(StatusReply status) {
         return switch (node.getState()) {
             case UP -> "up";
             case UNREACHABLE -> "unreachable";
-            case SILENT -> "silent " + Units.time(Duration.ofMillis(node.getSilentMs()));
+            case SILENT -> "down " + Units.time(Duration.ofMillis(node.getSilentMs()));
             case HEALING_AWAY -> "lost " + Units.time(Duration.ofMillis(node.getSilentMs()));
-            case DRAINING -> node.getAlive() ? "draining" : "draining, silent";
+            case DRAINING -> node.getAlive() ? "draining" : "draining, down";
             case MAINTENANCE ->
                     "maintenance " + Units.time(Duration.ofMillis(node.getMaintenanceMs()));
             case UNRECOGNIZED -> "?";

@@ -96,7 +96,7 @@ public record PackReport(
         if (crowded > 0) {
             String text =
                     Plural.of(crowded, "pack")
-                            + " would not survive the loss of one host: the fragments move when another host has room";
+                            + " would not survive the loss of one host: the fragments move when another host has space";
             all.add(new Concern("packs-crowded", text, Duration.ofHours(1)));
         }
         return all;

@@ -47,7 +47,7 @@ public final class SessionReport {
         }
         if (status.getFormat() == 0) {
             lines.add(
-                    "silent mounts are evicted, not suspended, until all metadata servers run release 0.2.0 or later");
+                    "unreachable mounts are evicted, not suspended, until all metadata servers run release 0.2.0 or later");
         }
         return lines;
     }
@@ -63,7 +63,7 @@ public final class SessionReport {
     private static Concern conflicts(MountStatus mount) {
         ConflictsValue conflicts = mount.getConflicts();
         String text =
-                "conflict: %s was silent, and has lost unsaved changes or locks of %s (%s%s) at %s: see its log, and lost+found"
+                "conflict: %s was unreachable, and has lost unsaved changes or locks of %s (%s%s) at %s: see its log, and lost+found"
                         .formatted(
                                 name(mount),
                                 Plural.of(conflicts.getCount(), "file"),

@@ -2,7 +2,7 @@ package org.keelfs.rpc;
 
 /** Notices that an incomplete frame arrives slowly. Confined to the event loop. */
 final class FrameProgress {
-    /** A frame that arrives for longer than this shows a narrow line. */
+    /** A frame that arrives for longer than this shows a slow link. */
     private static final long SLOW_NS = 250_000_000;
 
     /** Fewer bytes are no progress. Otherwise single bytes could keep a frame open for ever. */

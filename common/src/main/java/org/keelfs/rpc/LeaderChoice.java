@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
  * Decides which metadata server gets the calls of a process. Pure: no I/O and no clock. Not
  * thread-safe.
  *
- * <p>Silence is no reason to leave a leader, because a slow line is silent too. The process leaves
+ * <p>Silence is no reason to leave a leader, because a slow link is silent too. The process leaves
  * its leader for a higher incarnation of the same group, or after the leader is lost. It never
  * returns to a lower incarnation: a leader that was stopped may still answer for a moment.
  *

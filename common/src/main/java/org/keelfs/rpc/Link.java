@@ -529,7 +529,7 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
 
     /**
      * A side that sent nothing for a while sends a PING, whatever it receives. So silence means a
-     * dead peer or a cut network, and never a slow line that is busy in the other direction. The
+     * dead peer or a cut network, and never a slow link that is busy in the other direction. The
      * method counts checks and not time: a process that was stopped itself must not take its peers
      * for dead.
      */
@@ -548,7 +548,7 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
         }
         silentChecks++;
         if (silentChecks >= SILENT_CHECKS_MAX) {
-            closeAs("has been silent for " + config.pingMs() * SILENT_CHECKS_MAX + " ms");
+            closeAs("has sent nothing for " + config.pingMs() * SILENT_CHECKS_MAX + " ms");
         }
     }
 

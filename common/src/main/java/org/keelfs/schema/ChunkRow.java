@@ -209,6 +209,7 @@ public record ChunkRow(
         return sharing(references, frozenEpoch, null, copies);
     }
 
+    /** This row with another value of {@link #copies()}. */
     public ChunkRow withCopies(int count) {
         return sharing(references, frozenEpoch, origin, count);
     }

@@ -16,6 +16,7 @@ import org.keelfs.model.ReplicaSet;
  */
 public record GarbageRow(
         ChunkId chunk, boolean fence, long fencedEpoch, long epoch, ReplicaSet replicas) {
+    /** The row that orders the deletion of a chunk's stored bytes. */
     public static GarbageRow of(ChunkRow chunk) {
         return new GarbageRow(chunk.id(), chunk.exposed(), 0, chunk.epoch(), chunk.replicas());
     }

@@ -86,6 +86,7 @@ public record SessionRow(
         return state == State.OPEN && suspension.sinceMs() != 0;
     }
 
+    /** This row with another suspension; the time is in milliseconds since 1970. */
     public SessionRow withSuspension(long epoch, long sinceMs) {
         return new SessionRow(
                 id,

@@ -20,7 +20,7 @@ public record Usage(long blocks, long files) {
     /** One file counts as 4 PiB at most, four times the largest quota. So sums do not overflow. */
     private static final long FILE_BLOCKS_MAX = 1L << 40;
 
-    /** The last chunk of a file reaches behind its size by less than the largest chunk. */
+    /** The last chunk of a file reaches beyond its end by less than the largest chunk. */
     private static final long CHUNK_BYTES_MAX = 64 << 20;
 
     /** The blocks of a file with this size. */
@@ -39,8 +39,8 @@ public record Usage(long blocks, long files) {
     }
 
     /**
-     * One inode as the server counts it. Chunks far behind the size count too: a changed client may
-     * never send a size.
+     * One inode as the server counts it. Chunks far beyond the end of the file count too: a
+     * malicious client may never send a size.
      */
     public static Usage of(InodeRow row) {
         return of(row.attributes()).max(new Usage(blocksOfChunkEnd(row.trimBound()), 1));

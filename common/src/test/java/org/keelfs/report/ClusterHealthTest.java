@@ -125,9 +125,9 @@ final class ClusterHealthTest {
                         "n4 is almost full: add a node or a disk",
                         "n4 has a bad disk, which returned 12 errors: replace it when the"
                                 + " node is empty",
-                        "n4 has been silent for 3 min: start it, or replace its disk",
+                        "n4 has been down for 3 min: start it, or replace its disk",
                         "7 chunks have several replicas in one rack: they move when others have"
-                                + " room"),
+                                + " space"),
                 health().attention());
     }
 
@@ -136,7 +136,7 @@ final class ClusterHealthTest {
         status.addNodes(NodeStatus.newBuilder().setNode(4).setName("a").setState(NodeState.SILENT));
         status.addNodes(NodeStatus.newBuilder().setNode(5).setName("a").setAlive(true));
         assertTrue(health().attention().getFirst().endsWith("`keelfs node remove --id 4`"));
-        assertTrue(health().summary().startsWith("a (--id 4) has been silent"));
+        assertTrue(health().summary().startsWith("a (--id 4) has been down"));
     }
 
     @Test
@@ -169,7 +169,7 @@ final class ClusterHealthTest {
                         "1 sector of 4 KiB has no good copy: keelfs fsck names the files and ranges",
                         "1 chunk has 2 of 3 replicas, healing has not begun",
                         "n had 1 disk error: look at its disk",
-                        "1 chunk has several replicas in one rack: they move when others have room"),
+                        "1 chunk has several replicas in one rack: they move when others have space"),
                 health().attention());
         status.setChunks(2);
         assertEquals(
@@ -217,7 +217,7 @@ final class ClusterHealthTest {
         miss(2, 3, 1);
         status.setChunks(1);
         String dead =
-                "node1 has been silent for 4 s: start it, or replace its disk. Meanwhile 1 chunk has 2 of 3 replicas, healing has not begun";
+                "node1 has been down for 4 s: start it, or replace its disk. Meanwhile 1 chunk has 2 of 3 replicas, healing has not begun";
         assertEquals(dead, health().summary());
         assertEquals(List.of("replicas", "silent:1"), keys());
         assertFalse(health().isHealthy());

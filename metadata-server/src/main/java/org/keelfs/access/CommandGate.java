@@ -37,7 +37,7 @@ import org.keelfs.schema.Tables;
 
 /**
  * Checks the commands of a session below the role root (DESIGN, "Rights"). A command checks its
- * caller itself, but leaves some checks to open(2). A changed client opens nothing, and names any
+ * caller itself, but leaves some checks to open(2). A malicious client opens nothing, and names any
  * caller.
  */
 public final class CommandGate {

@@ -215,8 +215,8 @@ public sealed interface ChunkChange {
     }
 
     /**
-     * A writer returned its lease, and the nodes hold nothing behind the size. So the next writer
-     * has nothing to erase before it extends the file. Changes no chunk.
+     * A writer returned its lease, and the nodes hold nothing beyond the end of the file. So the
+     * next writer has nothing to erase before it extends the file. Changes no chunk.
      *
      * <p>Only if the last chunk was handed over: the next writer then draws an epoch, which raises
      * the bound again before any byte is stored. The same writer could go on in its own epoch.
@@ -328,7 +328,7 @@ public sealed interface ChunkChange {
 
     /**
      * The replicas of a restored row were searched. The nodes may have promised later epochs than
-     * the row knows, and may hold bytes behind the size of the file.
+     * the row knows, and may hold bytes beyond the end of the file.
      *
      * @param at the replica set from now on; null: the chunk is missing
      * @param epoch a fresh one

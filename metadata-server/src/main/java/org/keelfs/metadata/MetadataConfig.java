@@ -78,7 +78,7 @@ public record MetadataConfig(
                 int recallStallMs,
         @Setting(
                         doc =
-                                "Time after which a silent mount is suspended although it blocks no other mount",
+                                "Time after which an unreachable mount is suspended although it blocks no other mount",
                         value = "10m",
                         min = 1,
                         max = 86_400_000)
@@ -104,7 +104,7 @@ public record MetadataConfig(
                 int heartbeatMs,
         @Setting(
                         doc =
-                                "Time after which a silent storage node counts as lost, and healing begins",
+                                "Time after which an unreachable storage node counts as lost, and healing begins",
                         value = "5m",
                         min = 1,
                         max = 24 * 86_400_000)

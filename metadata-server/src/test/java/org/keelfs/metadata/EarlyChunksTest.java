@@ -71,7 +71,7 @@ class EarlyChunksTest {
                 .getChunks();
     }
 
-    /** The next writer must erase what the first one stored behind the size. */
+    /** The next writer must erase what the first one stored beyond the end of the file. */
     @Test
     void theFileGetsItsChunksAndTheirTrimBound() throws Exception {
         Layout first = a.layout(file, 0, true, 0);

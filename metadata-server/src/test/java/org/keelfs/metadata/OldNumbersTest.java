@@ -28,7 +28,7 @@ import org.keelfs.wire.proto.MetadataProto.RenameCommandValue;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotReply;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotRequest;
 
-/** Changed clients attack snapshots, with inode numbers that they make up. */
+/** Malicious clients attack snapshots, with inode numbers that they make up. */
 @Timeout(60)
 final class OldNumbersTest {
     private static final int UID = 1234;

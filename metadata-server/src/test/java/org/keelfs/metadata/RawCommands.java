@@ -22,7 +22,7 @@ import org.keelfs.wire.proto.MetadataProto.SetXattrCommandValue;
 import org.keelfs.wire.proto.MetadataProto.UnlinkCommandValue;
 import org.keelfs.wire.proto.MetadataProto.WriteBackCommandValue;
 
-/** Commands as a changed client may send them. */
+/** Commands as a malicious client may send them. */
 final class RawCommands {
     static final int FILE = 0100000;
     static final int DIRECTORY = 0040000;

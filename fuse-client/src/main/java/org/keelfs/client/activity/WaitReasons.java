@@ -115,7 +115,8 @@ public final class WaitReasons {
         String silent =
                 blocker.getSilentMs() < SILENT_MS
                         ? ""
-                        : ", which is silent for %d s".formatted(blocker.getSilentMs() / 1_000);
+                        : ", which is unreachable for %d s"
+                                .formatted(blocker.getSilentMs() / 1_000);
         if (!blocker.getLock()) {
             return "the lease of %s, which is with %s%s"
                     .formatted(file, blocker.getHolder(), silent);

@@ -66,7 +66,7 @@ final class CleanCache {
                 return list;
             }
             if (System.nanoTime() - deadlineNs >= 0) {
-                throw new FsException(Errno.EIO, "no room for " + Plural.of(count, "sector"));
+                throw new FsException(Errno.EIO, "no space for " + Plural.of(count, "sector"));
             }
             if (Thread.currentThread().isInterrupted()) {
                 throw new FsException(Errno.EINTR, "interrupted while waiting for memory");

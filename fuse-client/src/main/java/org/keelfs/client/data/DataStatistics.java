@@ -47,7 +47,7 @@ public final class DataStatistics {
         return refusedRuns.sum();
     }
 
-    /** Dirty bytes are on their way over a narrow line, where one run may take a minute. */
+    /** Dirty bytes are on their way over a slow link, where one run may take a minute. */
     void onSlowWriteBack() {
         slowTicks.increment();
     }

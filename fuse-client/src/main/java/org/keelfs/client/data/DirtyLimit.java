@@ -16,7 +16,7 @@ final class DirtyLimit {
     /** The dirty bytes are stored within about this time. */
     private static final long DRAIN_NS = 4_000_000_000L;
 
-    /** Smaller runs would spend a narrow line on headers and round trips. */
+    /** Smaller runs would spend a slow link on headers and round trips. */
     private static final long BYTES_MIN = 256 << 10;
 
     /** On a line that was slow within this time, only a pause this long counts as silence. */

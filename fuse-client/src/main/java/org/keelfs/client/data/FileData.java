@@ -96,7 +96,7 @@ public interface FileData {
 
     /**
      * The file now ends at {@code newSize}. Drops buffered and cached sectors beyond it. Forgets
-     * the layouts of chunks behind the end, which the server has dropped. Waits for writes in
+     * the layouts of chunks beyond the end, which the server has dropped. Waits for writes in
      * flight there. Writes nothing, so it needs no space. The caller calls {@link #trim} before the
      * file grows.
      */

@@ -216,7 +216,7 @@ final class WriteBuffer {
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new FsException(Errno.EINTR, "interrupted waiting for room in the write buffer");
+            throw new FsException(Errno.EINTR, "interrupted waiting for space in the write buffer");
         }
         FsException failure = file.schedule.failure;
         throw failure != null

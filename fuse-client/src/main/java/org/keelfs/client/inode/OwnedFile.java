@@ -30,7 +30,7 @@ public final class OwnedFile {
 
     private long mtimeNs;
 
-    /** The nodes may hold bytes behind the size, up to this offset. */
+    /** The nodes may hold bytes beyond the end of the file, up to this offset. */
     private long trimBound;
 
     /** Changes that still have to be sent. Size and mtime in here mean the current ones. */
@@ -56,7 +56,7 @@ public final class OwnedFile {
         return trimBound;
     }
 
-    /** The nodes hold nothing behind the size any more. */
+    /** The nodes hold nothing beyond the end of the file any more. */
     public void trimmed() {
         trimBound = 0;
     }
@@ -98,7 +98,7 @@ public final class OwnedFile {
     /**
      * Chunks of another file have replaced some of this one. The server knows all attributes.
      *
-     * @param bound the last chunk may hold bytes behind the size, up to this offset
+     * @param bound the last chunk may hold bytes beyond the end of the file, up to this offset
      */
     public void onCloned(Attributes now, long bound) {
         size = now.size();

@@ -247,7 +247,7 @@ public final class LeaseReturns {
             for (int i = 0; i < count; i++) {
                 if (!done.tryAcquire(LAST_ANSWER_S, TimeUnit.SECONDS)) {
                     LOG.warn(
-                            "The server is silent: {} with the session",
+                            "The server is unreachable: {} with the session",
                             Plural.of(count - i, "lease ends", "leases end"));
                     leaving.clear();
                     return;

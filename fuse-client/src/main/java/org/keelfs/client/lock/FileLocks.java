@@ -63,7 +63,7 @@ public final class FileLocks {
      */
     public void check(long handle) {
         if (inodes.isLost(handle)) {
-            throw new FsException(Errno.EIO, "a lock was lost while this host was silent");
+            throw new FsException(Errno.EIO, "a lock was lost while this host was unreachable");
         }
     }
 
@@ -165,7 +165,8 @@ public final class FileLocks {
                     return waiter;
                 }
                 if (step == Step.RECALLING && !want.waits() && deadlines.isOver(deadlineNs)) {
-                    throw new FsException(Errno.EIO, want.inode() + ": another mount is silent");
+                    throw new FsException(
+                            Errno.EIO, want.inode() + ": another mount is unreachable");
                 }
                 if (step != Step.AGAIN && await(waiter, step)) {
                     return waiter;

@@ -397,7 +397,7 @@ public final class NamespaceWriter {
             await(queue.lastNumber());
             if (losses != lossesBefore) {
                 throw new FsException(
-                        Errno.EIO, "metadata operations were lost while this host was silent");
+                        Errno.EIO, "metadata operations were lost while this host was unreachable");
             }
         }
     }

@@ -27,7 +27,7 @@ import org.keelfs.register.UncoveredSectors;
 import org.keelfs.register.ValueRun;
 
 /**
- * Reads all sectors of a frozen chunk into an image, also those behind the end of its file.
+ * Reads all sectors of a frozen chunk into an image, also those beyond the end of its file.
  * Confined to one thread.
  */
 final class ChunkLoader {

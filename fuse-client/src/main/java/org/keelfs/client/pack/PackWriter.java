@@ -162,7 +162,7 @@ final class PackWriter {
         String node = io.describe(pack.places().nodes(1 << write.fragment));
         if (reply instanceof RegisterReply.Refused(var reason)
                 && reason == RegisterReply.Reason.NO_SPACE) {
-            throw new FsException(Errno.ENOSPC, "no room for a fragment at " + node);
+            throw new FsException(Errno.ENOSPC, "no space for a fragment at " + node);
         }
         throw new FsException(
                 Errno.EAGAIN,

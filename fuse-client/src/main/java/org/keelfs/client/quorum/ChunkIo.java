@@ -412,7 +412,7 @@ public final class ChunkIo implements AutoCloseable {
             case WriteOutcome.NoSpace(var full) ->
                     throw new FsException(
                             Errno.ENOSPC,
-                            "no room for " + chunk.id() + " at " + nodes.describe(full));
+                            "no space for " + chunk.id() + " at " + nodes.describe(full));
             case StaleEpoch _ -> throw stale(chunk);
             case QuorumLost(var silent) -> {
                 String what =

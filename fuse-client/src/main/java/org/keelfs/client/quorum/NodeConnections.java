@@ -197,7 +197,7 @@ public final class NodeConnections implements AutoCloseable {
 
     /** Warns of silent nodes, with one line a second at most. */
     void warn(String line) {
-        warnings.say("silent nodes", line);
+        warnings.say("unreachable nodes", line);
     }
 
     /** See {@link FragmentIo#onDegraded}. */

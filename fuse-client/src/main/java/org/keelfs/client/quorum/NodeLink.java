@@ -68,7 +68,7 @@ final class NodeLink {
     /** It then counts as overloaded for this long. Each new trial may delay writers once. */
     private static final long OVERLOADED_NS = 10_000_000_000L;
 
-    /** A frame that takes longer may have met a narrow line. */
+    /** A frame that takes longer may have met a slow link. */
     private static final long SLOW_FRAME_NS = 250_000_000;
 
     /** A line counts as narrow for this long after a frame has arrived slowly. */

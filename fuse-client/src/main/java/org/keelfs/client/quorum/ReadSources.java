@@ -23,7 +23,7 @@ import org.keelfs.wire.SectorAnswer;
  * Chooses the replicas to read from (DESIGN, "Near replicas"). Thread-safe; never blocks.
  *
  * <p>The nearest node is first, unless it is busy: slow, and much slower than farther nodes. The
- * comparison tells a busy node from a slow line of this client, which delays all nodes alike.
+ * comparison tells a busy node from a slow link of this client, which delays all nodes alike.
  */
 final class ReadSources {
     /**
@@ -134,7 +134,7 @@ final class ReadSources {
         }
         long paceNs = Math.max(timer.provenNs(nowNs), source.suspect ? timer.runningNs(nowNs) : 0);
         boolean busy = (source.suspect || paceNs > slowNs) && paceNs / BUSY_FACTOR > fartherNs;
-        // On a slow line, a node is late merely because it gets the reads.
+        // On a slow link, a node is late merely because it gets the reads.
         return new RankedSource(
                 source.node,
                 source.suspect && busy,

@@ -70,7 +70,7 @@ final class RelayPolicy {
                 || (!behindOthers && savedBytes / rate.burstBytesPerSecond() < LONE_SECONDS_MIN)) {
             return false;
         }
-        // Busy processors look like a slow line while each byte is sent once. Direct runs tell them
+        // Busy processors look like a slow link while each byte is sent once. Direct runs tell them
         // apart.
         return line < FAST_BYTES_PER_SECOND / 3 || !isTrial(nowNs);
     }

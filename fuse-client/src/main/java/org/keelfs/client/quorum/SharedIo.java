@@ -179,7 +179,7 @@ public final class SharedIo {
             if (outcome instanceof WriteOutcome.NoSpace(var full)) {
                 throw new FsException(
                         Errno.ENOSPC,
-                        "no room for " + chunk.id() + " at " + chunk.nodes().describe(full));
+                        "no space for " + chunk.id() + " at " + chunk.nodes().describe(full));
             }
             sent = round.sent();
             keyId = chunk.keyId();

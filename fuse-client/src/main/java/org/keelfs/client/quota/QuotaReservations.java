@@ -39,7 +39,7 @@ final class QuotaReservations {
     private static final int ROUNDS_MAX = 8;
 
     /**
-     * A changed client can take every turn. So a call goes on without one after this time, three
+     * A malicious client can take every turn. So a call goes on without one after this time, three
      * turns of dead mounts.
      */
     private static final long TURN_WAIT_NS = TimeUnit.SECONDS.toNanos(30);

@@ -109,6 +109,7 @@ public final class TransferReport {
         line.end(text());
     }
 
+    /** Throws if any entry has failed. */
     public synchronized void requireComplete() {
         if (failures > 0) {
             throw new TransferException(

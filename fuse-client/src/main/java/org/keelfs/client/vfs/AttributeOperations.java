@@ -160,7 +160,7 @@ final class AttributeOperations {
     }
 
     /**
-     * Makes a file longer here, like a write behind its end. Returns false when the server or the
+     * Makes a file longer here, like a write beyond its end. Returns false when the server or the
      * nodes have something to do for the new size.
      */
     private boolean grow(FileState state, long size, AttributeChange change) {
@@ -407,7 +407,7 @@ final class AttributeOperations {
         try {
             data.truncate(inode, old, size);
         } catch (FsException e) {
-            LOG.info("{}: old bytes are left behind its end: {}", inode, e.getMessage());
+            LOG.info("{}: old bytes are left beyond its end: {}", inode, e.getMessage());
             return false;
         }
         return flushesBefore >= 0 && data.writeBacks(inode) == flushesBefore;
@@ -434,7 +434,7 @@ final class AttributeOperations {
                 }
             }
         } catch (FsException e) {
-            LOG.info("{}: the space behind its end is not freed yet: {}", inode, e.getMessage());
+            LOG.info("{}: the space beyond its end is not freed yet: {}", inode, e.getMessage());
         }
         data.tellAllocatedDelta(inode, file::addAllocated);
         long sectors = Math.ceilDiv(size, SECTOR);

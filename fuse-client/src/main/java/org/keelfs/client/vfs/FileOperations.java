@@ -435,7 +435,10 @@ final class FileOperations {
         file.onWrite(end, clock.wallNs(), killSuidGid);
     }
 
-    /** Erases bytes that the nodes may hold behind the size, before the file grows over them. */
+    /**
+     * Erases bytes that the nodes may hold beyond the end of the file, before the file grows over
+     * them.
+     */
     void trimBehind(InodeId inode, OwnedFile file) {
         data.trim(inode, file.size(), file.trimBound());
         file.trimmed();

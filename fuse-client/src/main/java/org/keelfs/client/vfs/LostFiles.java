@@ -75,7 +75,7 @@ public final class LostFiles {
         NavigableMap<Long, byte[]> sectors =
                 data.copyUnsent(inode, whole ? 0 : from, sectorsMax + 1);
         if (sectors.size() > sectorsMax) {
-            LOG.error("{}: no room to keep its unsent bytes for lost+found", inode);
+            LOG.error("{}: no space to keep its unsent bytes for lost+found", inode);
             return;
         }
         sectors.tailMap(size, true).clear();

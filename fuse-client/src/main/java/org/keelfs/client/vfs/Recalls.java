@@ -147,7 +147,7 @@ final class Recalls implements RecallTarget {
     /**
      * Waits for the file's lock only under WRITE. Under READ the mount owns nothing of the file.
      *
-     * @return whether the nodes are known to hold nothing behind the size
+     * @return whether the nodes are known to hold nothing beyond the end of the file
      */
     private boolean disown(InodeId inode, LeaseMode held) {
         FileState state = states.ifPresent(inode);

@@ -41,15 +41,18 @@ public record EntryPath(String raw) implements Comparable<EntryPath> {
         return new EntryPath(path.toString());
     }
 
+    /** The path of these names, beginning at the top. */
     public static EntryPath of(List<Name> names) {
         return new EntryPath(
                 names.stream().map(name -> raw(name.bytes())).collect(Collectors.joining("/")));
     }
 
+    /** A string with one character for each byte, so names need not be UTF-8. */
     public static String raw(byte[] bytes) {
         return new String(bytes, StandardCharsets.ISO_8859_1);
     }
 
+    /** The bytes of a string that {@link #raw(byte[])} has made. */
     public static byte[] bytes(String raw) {
         return raw.getBytes(StandardCharsets.ISO_8859_1);
     }

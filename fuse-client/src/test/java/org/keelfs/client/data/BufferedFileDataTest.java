@@ -577,7 +577,10 @@ class BufferedFileDataTest {
         cluster.capabilityMs = 60_000;
     }
 
-    /** A writer that died has stored sectors behind the size, which the server never counted. */
+    /**
+     * A writer that died has stored sectors beyond the end of the file, which the server never
+     * counted.
+     */
     @Test
     void aTrimBehindTheEndTakesNoSectorsFromTheCount() {
         write(0, random(1, 4_096), 0);

@@ -15,7 +15,7 @@ import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.FarNetwork;
 
 /**
- * Measures mounts behind slow and lossy lines, for {@code scripts/bench --network}: {@code
+ * Measures mounts behind slow and lossy links, for {@code scripts/bench --network}: {@code
  * NetworkBench DIR SECONDS,WARM_UP[,LINE...] ROUNDS}. Prints a table. All mounts share one far host
  * and take turns. A mount stays for all lines, so its JVM is warm on the fast ones.
  */

@@ -43,7 +43,7 @@ enum KernelLimit {
     },
 
     /**
-     * The kernel drops an answer to GETATTR that crosses a recall, or a write behind the end.
+     * The kernel drops an answer to GETATTR that crosses a recall, or a write beyond the end.
      * stat(2) shows the answer all the same, so this rule does not cover it.
      */
     OLD_SIZE_BESIDE_RECALL(true) {

@@ -2,7 +2,7 @@ package org.keelfs.it.history;
 
 import org.jspecify.annotations.Nullable;
 
-/** The size of a file that is truncated, written behind its end and appended to. */
+/** The size of a file that is truncated, written beyond its end and appended to. */
 public final class SizeModel implements ObjectModel<Long> {
     @Override
     public Long initial() {

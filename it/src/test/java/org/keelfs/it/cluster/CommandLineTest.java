@@ -560,7 +560,7 @@ final class CommandLineTest {
         awaitStatus("(?s)healthy: (1 chunk has|all [1-9]).*");
         cluster.kill9("node1");
         String status = cluster.admin("status").output();
-        assertTrue(status.matches("(?s)(?!healthy).*node1 .* silent .*"), status);
+        assertTrue(status.matches("(?s)(?!healthy).*node1 .* down .*"), status);
         cluster.up();
     }
 

@@ -140,7 +140,7 @@ final class FirstHostLostTest {
                 .output()
                 .lines()
                 .filter(line -> line.startsWith("metadata"))
-                .map(line -> line.replaceFirst(".* (leader|follower|silent)\\b.*", "$1"))
+                .map(line -> line.replaceFirst(".* (leader|follower|down)\\b.*", "$1"))
                 .sorted()
                 .toList();
     }

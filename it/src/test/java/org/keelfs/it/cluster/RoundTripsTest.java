@@ -216,7 +216,7 @@ final class RoundTripsTest {
         assertEquals("512", cluster.shell("tr -d '\\0' < image | wc -c", SHELL).orThrow().strip());
     }
 
-    /** Like a write behind the end. The server hears of many new sizes in one call. */
+    /** Like a write beyond the end. The server hears of many new sizes in one call. */
     @Test
     void aNewSizeWaitsForNoServer() {
         double before = sum("keelfs_rpc_calls_total", "mount1");

@@ -60,7 +60,7 @@ final class FullClusterTest {
         cluster.environment().put("KEELFS_RESERVE", "900000M");
         cluster.up();
         String free = "stat -f -c %a $A $B";
-        Cluster.await(SHELL, "no room", () -> shell(free).orThrow().equals("0\n0\n"));
+        Cluster.await(SHELL, "no space", () -> shell(free).orThrow().equals("0\n0\n"));
     }
 
     private String withMounts(String script) {

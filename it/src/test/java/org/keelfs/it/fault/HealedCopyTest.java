@@ -111,7 +111,7 @@ final class HealedCopyTest {
         return cluster.admin("node", "list")
                 .output()
                 .lines()
-                .filter(line -> line.contains(" silent "))
+                .filter(line -> line.contains(" down "))
                 .count();
     }
 

@@ -63,7 +63,7 @@ final class QuicMountTest {
                             SHELL)
                     .orThrow();
             String log = cluster.log("mount2");
-            assertFalse(log.contains("is gone") || log.contains("has been silent"), log);
+            assertFalse(log.contains("is gone") || log.contains("has sent nothing"), log);
 
             cluster.kill9("metadata1");
             cluster.startServer("metadata1");

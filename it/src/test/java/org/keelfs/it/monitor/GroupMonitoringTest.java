@@ -74,7 +74,7 @@ final class GroupMonitoringTest {
             assertHas("HTTP/1.1 401", get(leader, "/metrics", "wrong"));
             Shell.Result status = cluster.admin("status");
             assertEquals(8, status.exitCode(), status::toString);
-            assertHas("metadata server " + first + " has been silent", status.output());
+            assertHas("metadata server " + first + " has been down", status.output());
 
             cluster.servers().start(first);
             String follower = address(cluster, first);

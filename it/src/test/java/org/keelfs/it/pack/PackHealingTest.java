@@ -138,7 +138,7 @@ final class PackHealingTest {
                 () -> {
                     String status = cluster.admin("status").output();
                     return status.contains(" lost ")
-                            && status.startsWith(lost + " has been silent")
+                            && status.startsWith(lost + " has been down")
                             && status.lines()
                                     .findFirst()
                                     .orElseThrow()

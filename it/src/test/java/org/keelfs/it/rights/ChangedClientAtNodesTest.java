@@ -32,7 +32,7 @@ import org.keelfs.wire.proto.MetadataProto;
 import org.keelfs.wire.proto.MetadataProto.CloneCommandValue;
 import org.keelfs.wire.proto.MetadataProto.Layout;
 
-/** A changed client with the role writer takes its capabilities to real storage nodes. */
+/** A malicious client with the role writer takes its capabilities to real storage nodes. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 180, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 @Tag(Tags.EXTENDED)

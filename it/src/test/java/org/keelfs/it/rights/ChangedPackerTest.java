@@ -48,7 +48,7 @@ import org.keelfs.wire.proto.PackProto.OpenPackRequest;
 import org.keelfs.wire.proto.PackProto.PackFormValue;
 import org.keelfs.wire.proto.PackProto.PackGrant;
 
-/** A changed client with the role writer tries to change files by packing them. */
+/** A malicious client with the role writer tries to change files by packing them. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 180, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 @Tag(Tags.EXTENDED)

@@ -53,7 +53,7 @@ import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 import org.keelfs.wire.proto.NodeProto.SectorBatchReply;
 
-/** A session of a changed client. It sends what the test says, and gives leases back at once. */
+/** A session of a malicious client. It sends what the test says, and gives leases back at once. */
 final class RawSession implements AutoCloseable {
     static final int UID = 1234;
     private static final long TIMEOUT_MS = 30_000;

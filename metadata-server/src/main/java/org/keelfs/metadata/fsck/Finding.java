@@ -70,7 +70,7 @@ record Finding(
         LINK_COUNT,
         /** A directory that says it is in another directory. */
         PARENT,
-        /** The size of a directory or symlink, or chunks behind the end of a file. */
+        /** The size of a directory or symlink, or chunks beyond the end of a file. */
         SIZE,
         /** A position of a file with a chunk that does not exist. */
         MISSING_CHUNK,

@@ -23,7 +23,7 @@ record Replica(NodeId node, State state, long sealed, Digest digest) {
         /** The node lives, and has not answered this question. */
         UNANSWERED("has not answered"),
         /** The node sends no heartbeats. The node may come back with all that it had. */
-        SILENT("is silent"),
+        SILENT("is unreachable"),
         /** An administrator has removed the node. */
         REMOVED("was removed");
 

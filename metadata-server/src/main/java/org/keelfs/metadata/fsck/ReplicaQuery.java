@@ -169,7 +169,7 @@ public final class ReplicaQuery {
         return state(id) == State.UNANSWERED && links.to(id) instanceof RpcClient client
                 ? CompletableFuture.completedFuture(client)
                 : CompletableFuture.failedFuture(
-                        new RpcException(RpcStatus.UNREACHABLE, id + " is silent"));
+                        new RpcException(RpcStatus.UNREACHABLE, id + " is unreachable"));
     }
 
     private State state(NodeId id) {

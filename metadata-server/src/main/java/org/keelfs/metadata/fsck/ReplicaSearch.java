@@ -215,7 +215,10 @@ final class ReplicaSearch {
                 : replica;
     }
 
-    /** A copy begins with its origin. A chunk behind the size may never have been written. */
+    /**
+     * A copy begins with its origin. A chunk beyond the end of the file may never have been
+     * written.
+     */
     private boolean mayBeEmpty(ChunkRow row, List<Replica> members) {
         return row.origin() != null
                 || ReplicaChoice.isEmptyOverPack(row, members)

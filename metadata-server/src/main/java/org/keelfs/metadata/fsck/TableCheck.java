@@ -224,7 +224,7 @@ final class TableCheck {
             report(
                     Kind.SIZE,
                     file.id(),
-                    "a chunk at byte %,d is behind the end, %,d".formatted(begin, a.size()),
+                    "a chunk at byte %,d is beyond the end, %,d".formatted(begin, a.size()),
                     new RowRepair.Inode(
                             file.id(), a.version(), a.linkCount(), file.parent(), a.size(), end));
         }

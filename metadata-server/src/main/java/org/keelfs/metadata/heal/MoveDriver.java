@@ -73,7 +73,7 @@ final class MoveDriver {
     /** Such mounts wait this long for a catch-up in a fresh epoch. Then they get twice the time. */
     private static final long SLICE_MS = 500;
 
-    /** Sectors of the largest chunk. Those behind the end of a smaller one were never written. */
+    /** Sectors of the largest chunk. Those beyond the end of a smaller one were never written. */
     private static final int CHUNK_SECTORS_MAX = 16_384;
 
     private final MetadataLog log;
@@ -225,7 +225,7 @@ final class MoveDriver {
         CompletableFuture<CatchUpResult> catchUp(NodeId member, int orders) {
             FsException.require(
                     orders < CATCH_UP_ORDERS_MAX, Errno.EAGAIN, "the epoch changes all the time");
-            FsException.require(!nodes.isFull(member), Errno.ENOSPC, "no room on the disk");
+            FsException.require(!nodes.isFull(member), Errno.ENOSPC, "no space on the disk");
             ChunkRow row = row();
             boolean fresh = !row.opened() || orders % 2 == 1;
             return (fresh ? orderInFreshEpoch(row, member) : orderCatchUp(row, member))

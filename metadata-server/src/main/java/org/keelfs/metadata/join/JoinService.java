@@ -181,7 +181,7 @@ public final class JoinService {
             switch (holder.role()) {
                 case NODE -> nodes = true;
                 case CLIENT -> client = true;
-                case PERSON -> throw new IOException("a person runs `keelfs login`");
+                case PERSON -> throw new IOException("a user runs `keelfs login`");
                 case METADATA, ADMIN ->
                         throw new IOException(
                                 "no token renews '%s'; run `keelfs cluster create` again on its host"

@@ -65,7 +65,7 @@ final class ClusterEvents {
                 String change =
                         earlier == null
                                 ? "has joined"
-                                : server.role().equals("silent") ? "is silent" : "answers again";
+                                : server.role().equals("silent") ? "is down" : "answers again";
                 add("metadata server " + server.name() + " " + change);
             }
         }

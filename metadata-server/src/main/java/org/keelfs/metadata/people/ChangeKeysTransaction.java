@@ -87,7 +87,7 @@ public record ChangeKeysTransaction(
         }
         if (tables.volumes().size() + tables.removedVolumes().all().size() >= VOLUMES_MAX) {
             throw new FsException(
-                    Errno.ENOSPC, "the cluster has no room for another private volume");
+                    Errno.ENOSPC, "the cluster has no space for another private volume");
         }
         // Such a volume could store nothing, and any user could make the cluster unhealthy.
         long nodes =

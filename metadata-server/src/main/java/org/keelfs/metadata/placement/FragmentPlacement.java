@@ -62,7 +62,7 @@ public final class FragmentPlacement {
                                 code.fragments(),
                                 code.hostsMin(),
                                 code.parity(),
-                                full ? "with room" : "alive",
+                                full ? "with space" : "alive",
                                 Plural.of(shown.size(), "node"),
                                 Plural.of(new Spread(shown).hosts(), "host")));
     }

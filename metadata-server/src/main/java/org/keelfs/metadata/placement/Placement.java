@@ -55,7 +55,7 @@ public final class Placement {
         if (order.size() < replicas || livingWithRoom < majority) {
             throw new FsException(
                     Errno.ENOSPC,
-                    "too few storage nodes have room: %d of %d, %d of them alive; needed: %d"
+                    "too few storage nodes have space: %d of %d, %d of them alive; needed: %d"
                             .formatted(order.size(), candidates.size(), livingWithRoom, replicas));
         }
         order.sort(

@@ -34,7 +34,7 @@ import org.slf4j.LoggerFactory;
 public final class BackupService implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(BackupService.class);
 
-    /** A slow line of 2 Mbit/s takes 2 s for a piece. */
+    /** A slow link of 2 Mbit/s takes 2 s for a piece. */
     private static final int PIECE_BYTES = 512 << 10;
 
     /** The timers of five metadata hosts may come at once. */

@@ -196,7 +196,7 @@ public final class SnapshotMaker {
     private static RpcException suspensionPending(Session silent) {
         return new RpcException(
                 RpcStatus.BUSY,
-                silent.description() + " is silent, and its leases have not run out yet");
+                silent.description() + " is unreachable, and its leases have not run out yet");
     }
 
     /** Only the outcome of the record ends the hold. */

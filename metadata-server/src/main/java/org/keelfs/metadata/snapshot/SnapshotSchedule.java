@@ -80,7 +80,7 @@ record SnapshotSchedule(List<KeepRule> rules) {
         FsException.require(
                 kept <= room,
                 Errno.EINVAL,
-                "this schedule keeps %d snapshots, and the volume has room for %d"
+                "this schedule keeps %d snapshots, and the volume has space for %d"
                         .formatted(kept, room));
     }
 

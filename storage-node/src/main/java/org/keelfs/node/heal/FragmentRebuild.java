@@ -113,7 +113,7 @@ final class FragmentRebuild {
 
     private void write(SectorRun run, PayloadBuffer sectors) throws InterruptedException {
         store.awaitRoom(sectors.length());
-        FsException.require(store.hasSpace(sectors.length()), Errno.ENOSPC, "no room on the disk");
+        FsException.require(store.hasSpace(sectors.length()), Errno.ENOSPC, "no space on the disk");
         long epoch = order.getEpoch();
         RegisterReply reply =
                 ask(new RegisterRequest.Write(id, epoch, run, Timestamp.ofPack(epoch), sectors));

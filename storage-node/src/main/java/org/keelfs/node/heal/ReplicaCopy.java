@@ -135,7 +135,7 @@ final class ReplicaCopy {
 
     /** Reads what this member has missed. All that it has got stays, also after a failure. */
     CatchUpResult catchUp() throws InterruptedException {
-        FsException.require(store.hasSpace(0), Errno.ENOSPC, "no room on the disk");
+        FsException.require(store.hasSpace(0), Errno.ENOSPC, "no space on the disk");
         var question = new RegisterRequest.Stamps(chunk, order.getEpoch(), whole);
         for (int pass = 1; ; pass++) {
             var pull = new ReplicaPull(question);
@@ -429,7 +429,7 @@ final class ReplicaCopy {
         }
         store.awaitRoom(length);
         if (!store.hasSpace(length)) {
-            throw new FsException(Errno.ENOSPC, "no room on the disk");
+            throw new FsException(Errno.ENOSPC, "no space on the disk");
         }
         bytes += length;
         if (length > 0) {

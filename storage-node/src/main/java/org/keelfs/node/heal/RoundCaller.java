@@ -24,7 +24,7 @@ import org.keelfs.register.RoundEffects;
  * @param <O> the round's outcome
  */
 final class RoundCaller<O> implements RoundEffects<O> {
-    /** Pause between looks at a round that waits for a narrow line. */
+    /** Pause between looks at a round that waits for a slow link. */
     private static final long POLL_INTERVAL_NS = 250_000_000;
 
     /** Longest wait for a permit. Programs may wait for the round. */
@@ -50,7 +50,7 @@ final class RoundCaller<O> implements RoundEffects<O> {
     private record Arrived(NodeId from, RegisterRequest request, @Nullable PeerAnswer reply) {}
 
     /**
-     * @param onProgress runs now and then while the round waits for a narrow line, or carries bytes
+     * @param onProgress runs now and then while the round waits for a slow link, or carries bytes
      * @param permits null for a chunk that is known to be small
      */
     RoundCaller(ReplicaCalls calls, Runnable onProgress, @Nullable SealPermits permits) {

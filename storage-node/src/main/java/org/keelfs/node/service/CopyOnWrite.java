@@ -157,7 +157,7 @@ public final class CopyOnWrite {
             return Outcome.BEHIND;
         }
         if (!space) {
-            limited.say("space", chunk + " is not copied: no room on the disk");
+            limited.say("space", chunk + " is not copied: no space on the disk");
             return Outcome.FAILED;
         }
         var answer = new AtomicReference<@Nullable RegisterReply>();

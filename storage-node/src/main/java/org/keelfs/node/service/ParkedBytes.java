@@ -24,7 +24,7 @@ public final class ParkedBytes {
     /** One client gets half of this, which is more than its pushes in flight. */
     public static final long BYTES_MAX = 32 << 20;
 
-    /** A WRITE follows its push after a round trip. On a narrow line it may queue for seconds. */
+    /** A WRITE follows its push after a round trip. On a slow link it may queue for seconds. */
     private static final long KEPT_MS = 30_000;
 
     /**

@@ -171,8 +171,8 @@ class FamilyCrashTest {
         }
 
         /**
-         * A relative arrives. A changed client may have given one of its sectors other bytes under
-         * the same timestamp.
+         * A relative arrives. A malicious client may have given one of its sectors other bytes
+         * under the same timestamp.
          */
         private void heal(FamilyStore now, FamilyStore.ChunkImage like) throws Exception {
             long chunk = ++counter;
