@@ -7,6 +7,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.WriteBacks;
@@ -27,6 +29,11 @@ final class CloseWriteBack {
      */
     private static final long PAUSE_MS = 500;
 
+    /** So many closes, each within {@link #PAUSE_MS} of the last, are such a loop. */
+    private static final int LOOP_CLOSES = 8;
+
+    private final AtomicInteger closesInRow = new AtomicInteger();
+    private final AtomicLong closedNs = new AtomicLong(System.nanoTime());
     private final VfsParts parts;
     private final WriteBacks writeBacks;
     private final Executor blocking;
@@ -60,6 +67,9 @@ final class CloseWriteBack {
                 && state.wasShortened
                 && parts.data().isDirty(inode)) {
             state.wasShortened = false;
+            long nowNs = System.nanoTime();
+            boolean follows = nowNs - closedNs.getAndSet(nowNs) < PAUSE_MS * 1_000_000;
+            closesInRow.updateAndGet(count -> follows ? Math.min(count + 1, LOOP_CLOSES) : 1);
             due.add(inode);
             start();
         }
@@ -80,7 +90,9 @@ final class CloseWriteBack {
                                         start();
                                     },
                                     CompletableFuture.delayedExecutor(
-                                            PAUSE_MS, TimeUnit.MILLISECONDS, blocking));
+                                            closesInRow.get() < LOOP_CLOSES ? 0 : PAUSE_MS,
+                                            TimeUnit.MILLISECONDS,
+                                            blocking));
         }
     }
 
