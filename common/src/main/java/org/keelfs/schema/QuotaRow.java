@@ -12,6 +12,9 @@ public record QuotaRow(QuotaAccount account, Usage limit, Usage usedWhenSet) {
     /** Quotas that administrators may set in a cluster. The status reads them all every 5 s. */
     public static final int COUNT_MAX = 10_000;
 
+    /** The message of ENOENT when a directory, user or group exists but has no quota. */
+    public static final String MISSING = "there is no such quota";
+
     /**
      * The usage that a mount may add under a quota before the server has counted it: 256 MiB, and a
      * full queue of commands.

@@ -14,7 +14,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "config",
         footer = "%nExample: keelfs config describe mount",
-        description = "Documents configuration files.",
+        description = "Lists the settings of configuration files.",
         subcommands = ConfigCommand.Describe.class)
 final class ConfigCommand {
     @Command(

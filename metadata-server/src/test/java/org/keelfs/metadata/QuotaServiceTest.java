@@ -286,7 +286,8 @@ final class QuotaServiceTest {
         assertEquals(
                 hers,
                 new SetQuotaTransaction(on("/").setVolume("hers").setFiles(9).build())
-                        .apply(tables));
+                        .apply(tables)
+                        .volume());
         var below = new SetQuotaTransaction(on("/sub").setVolume("hers").setFiles(9).build());
         assertEquals(
                 Errno.EINVAL, assertThrows(FsException.class, () -> below.apply(tables)).errno());

@@ -70,7 +70,7 @@ public final class HealCommand implements Callable<Integer> {
                 long healedChunks,
                 long healedBytes,
                 long healingChunks,
-                long bytesPerSecond) {}
+                long limitBytesPerSecond) {}
 
         @Override
         public Integer call() throws Exception {

@@ -25,7 +25,7 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "pki",
         footer = "%nExample: keelfs pki issue --pki ./pki --host db2 node4=node",
-        description = "Makes the cluster's authority and its certificates.",
+        description = "Makes the cluster's certificate authority and its certificates.",
         subcommands = {PkiCommand.Init.class, PkiCommand.Issue.class})
 public final class PkiCommand {
     private static final class Directory {

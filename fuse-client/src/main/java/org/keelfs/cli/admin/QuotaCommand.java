@@ -16,6 +16,7 @@ import org.keelfs.cli.session.VolumePath;
 import org.keelfs.report.QuotaReport;
 import org.keelfs.report.Units;
 import org.keelfs.rpc.Rpcs;
+import org.keelfs.schema.QuotaRow;
 import org.keelfs.wire.proto.QuotaProto.SetQuotaReply;
 import org.keelfs.wire.proto.QuotaProto.SetQuotaRequest;
 import picocli.CommandLine.Command;
@@ -95,8 +96,12 @@ public final class QuotaCommand {
         void send(AdminOptions admin, SetQuotaRequest request) throws Exception {
             try (var server = admin.connect()) {
                 SetQuotaReply reply = server.call(Rpcs.SET_QUOTA, request);
-                if (reply.getErrno() == Errno.ENOENT.number()
-                        && VolumePath.onMount(directory) instanceof VolumePath path) {
+                VolumePath path = VolumePath.onMount(directory);
+                if (reply.getErrno() == 0) {
+                    VolumePath.warnIfOnMount(directory);
+                } else if (path != null
+                        && reply.getErrno() == Errno.ENOENT.number()
+                        && !reply.getMessage().equals(QuotaRow.MISSING)) {
                     path.requireCluster(admin.load().ca());
                     reply =
                             server.call(

@@ -117,7 +117,7 @@ public final class BlockCommand {
 
     @Command(
             name = "snapshot",
-            description = "Makes a new single device with the contents of this moment, by cloning.")
+            description = "Makes a point-in-time clone, as a new single device.")
     static final class SnapshotDevice extends OnDevice {
         @Parameters(index = "1", paramLabel = "NEW", description = "Name of the new device.")
         String newName = "";

@@ -20,6 +20,7 @@ import org.keelfs.base.Printable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.Progress;
+import org.keelfs.cli.session.VolumePath;
 import org.keelfs.cli.session.VolumeSession;
 import org.keelfs.client.pack.Packer;
 import org.keelfs.client.volume.VolumeFiles;
@@ -33,19 +34,19 @@ import picocli.CommandLine.Parameters;
         name = "get",
         footer = "%nExample: keelfs get docs/report.pdf report.pdf",
         description =
-                "Copies a file out of a volume, without a mount. It shows under its name when all"
+                "Copies a file out of a volume, without a mount. It appears atomically when all"
                         + " of it is there.")
 public final class GetCommand implements Callable<Integer> {
     @Mixin VolumeSession.Options options = new VolumeSession.Options();
 
-    @Parameters(index = "0", paramLabel = "NAME", description = "Path in the volume.")
+    @Parameters(index = "0", paramLabel = "NAME", description = VolumePath.HELP + ".")
     String name = "";
 
     @Parameters(
             index = "1",
             arity = "0..1",
             paramLabel = "FILE",
-            description = "File here; - is standard output.")
+            description = "Local file; - is standard output.")
     String file = "";
 
     @Option(names = "--out", paramLabel = "FILE", description = "The same as the parameter FILE.")
@@ -56,6 +57,7 @@ public final class GetCommand implements Callable<Integer> {
         file =
                 CopyTarget.of(
                         file, fileOption, "give the file to write once: as FILE or as --out FILE");
+        name = options.locate(name);
         try (var session = options.open()) {
             copy(session);
         }

@@ -17,6 +17,7 @@ import org.keelfs.cli.output.Progress;
 import org.keelfs.cli.pack.PackRule;
 import org.keelfs.cli.pack.PackRuleSet;
 import org.keelfs.cli.pack.ParityOptions;
+import org.keelfs.cli.session.VolumePath;
 import org.keelfs.cli.session.VolumeSession;
 import org.keelfs.client.pack.PackOptions;
 import org.keelfs.client.pack.Packer;
@@ -34,7 +35,7 @@ import picocli.CommandLine.Parameters;
         name = "put",
         footer = "%nExample: keelfs put report.pdf docs/report.pdf",
         description =
-                "Copies a file into a volume, without a mount. It shows under its name when all of"
+                "Copies a file into a volume, without a mount. It appears atomically when all of"
                         + " it is durable, and replaces an older file. Missing directories are"
                         + " made, and stay after a failure.")
 public final class PutCommand implements Callable<Integer> {
@@ -45,7 +46,7 @@ public final class PutCommand implements Callable<Integer> {
     @Option(names = "--dedup", description = "Store equal chunks once; needs --parity.")
     boolean dedup;
 
-    @Parameters(index = "0", paramLabel = "FILE", description = "File here; - is standard input.")
+    @Parameters(index = "0", paramLabel = "FILE", description = "Local file; - is standard input.")
     String file = "";
 
     @Parameters(
@@ -65,6 +66,7 @@ public final class PutCommand implements Callable<Integer> {
                         name,
                         nameOption,
                         "give the path in the volume once: as NAME or as --name NAME");
+        VolumePath.warnIfOnMount(name);
 
         parity.refuseAlone(dedup, "--dedup");
         ErasureCode code = parity.code();

@@ -17,7 +17,7 @@ import picocli.CommandLine.Parameters;
         name = "sync",
         footer = "%nExample: keelfs sync /mnt/keelfs",
         description = {
-            "Stores all changes of a mount, and waits for that.",
+            "Flushes all changes of a mount.",
             "sync(1) does this only on a mount with the option syncfs.",
             "Ends with exit code 3 if changes are refused, or were lost since the last sync."
         })

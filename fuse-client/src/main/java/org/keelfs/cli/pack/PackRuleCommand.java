@@ -32,10 +32,7 @@ final class PackRuleCommand implements Callable<Integer> {
     @Mixin VolumeSession.Options options = new VolumeSession.Options();
     @Mixin RuleOptions wanted = new RuleOptions();
 
-    @Parameters(
-            arity = "0..1",
-            paramLabel = "DIR",
-            description = VolumePath.HELP + ", not on a mount.")
+    @Parameters(arity = "0..1", paramLabel = "DIR", description = VolumePath.HELP + ".")
     @Nullable String directory;
 
     @Override

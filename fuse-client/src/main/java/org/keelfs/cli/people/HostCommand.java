@@ -35,7 +35,7 @@ public final class HostCommand {
     @Command(
             name = "set",
             description = {
-                "Sets the role and the ids of a host. A gain counts from the next mount.",
+                "Sets the role and the ids of a host. New rights take effect at the next mount.",
                 PeopleChange.LOSS
             })
     static final class SetRights extends PeopleChange {

@@ -58,7 +58,7 @@ public final class LogInCommand implements Callable<Integer> {
 
     @Option(
             names = "--generate-password",
-            description = "The first login draws your password, and prints it.")
+            description = "The first login generates your password, and prints it.")
     boolean generate;
 
     @Override

@@ -24,7 +24,7 @@ public final class RoleCommand {
     @Command(
             name = "grant",
             description = {
-                "Sets a role. A gain counts from the next mount or command.",
+                "Sets a role. New rights take effect at the next mount or command.",
                 PeopleChange.LOSS
             })
     static final class Grant extends PeopleChange {

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Printable;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.host.MountTable.VolumeMount;
 import org.keelfs.cli.output.CliException;
@@ -42,11 +43,8 @@ public record VolumePath(List<Name> names, @Nullable VolumeMount mount) {
                 at = at.toRealPath();
             }
         }
-        if (MountTable.volumeAt(at) instanceof VolumeMount mount) {
-            return new VolumePath(
-                    VolumeFiles.components(
-                            mount.root().resolve(mount.point().relativize(at)).toString()),
-                    mount);
+        if (onMount(at) instanceof VolumePath mounted) {
+            return mounted;
         }
         List<Name> names = VolumeFiles.components(text);
         if (names.isEmpty() && !text.startsWith("/")) {
@@ -57,10 +55,40 @@ public record VolumePath(List<Name> names, @Nullable VolumeMount mount) {
         return new VolumePath(names, null);
     }
 
-    /** The path if the text is absolute and lies on a mount, else null. */
+    /**
+     * The path if the text is absolute, has no "..", and lies on a mount; else null. Touches no
+     * mount, which may hang.
+     */
     public static @Nullable VolumePath onMount(String text) throws IOException {
-        VolumePath path = text.startsWith("/") ? parse(text) : null;
-        return path == null || path.mount == null ? null : path;
+        return text.startsWith("/") && !(text + "/").contains("/../")
+                ? onMount(Path.of(text).normalize())
+                : null;
+    }
+
+    private static @Nullable VolumePath onMount(Path path) throws IOException {
+        return MountTable.volumeAt(path) instanceof VolumeMount mount
+                ? new VolumePath(
+                        VolumeFiles.components(
+                                mount.root().resolve(mount.point().relativize(path)).toString()),
+                        mount)
+                : null;
+    }
+
+    /**
+     * The text is taken as a path in the volume. Warns if it looks like another path on a mount.
+     */
+    public static void warnIfOnMount(String text) throws IOException {
+        VolumePath local =
+                onMount(
+                        (text + "/").startsWith("./")
+                                ? Path.of(text).toAbsolutePath().toString()
+                                : text);
+        if (local != null && !local.names.equals(VolumeFiles.components(text))) {
+            System.err.println(
+                    Printable.of(
+                            "keelfs: warning: %s is taken from the root of the volume; on the mount it would mean %s"
+                                    .formatted(text, text(local.names))));
+        }
     }
 
     /**

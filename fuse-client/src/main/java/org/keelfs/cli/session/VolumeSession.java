@@ -185,6 +185,7 @@ public final class VolumeSession implements AutoCloseable {
         public String locate(String text) throws IOException {
             VolumePath path = VolumePath.onMount(text);
             if (path == null || exists(text)) {
+                VolumePath.warnIfOnMount(text);
                 return text;
             }
             volume = path.volume(volume);
@@ -193,13 +194,22 @@ public final class VolumeSession implements AutoCloseable {
         }
 
         private boolean exists(String path) throws IOException {
-            try (var session = open()) {
-                var _ = session.files().attributes(path);
-                return true;
+            VolumeSession session;
+            try {
+                session = open();
             } catch (RuntimeException e) {
                 // The user may have no right to the default volume, or there is none.
                 if (List.of(ExitCode.NOT_FOUND, ExitCode.REFUSED, ExitCode.USAGE)
                         .contains(ExitCode.of(e))) {
+                    return false;
+                }
+                throw e;
+            }
+            try (session) {
+                var _ = session.files().attributes(path);
+                return true;
+            } catch (FsException e) {
+                if (e.errno() == Errno.ENOENT) {
                     return false;
                 }
                 throw e;

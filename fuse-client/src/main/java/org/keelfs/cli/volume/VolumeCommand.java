@@ -71,7 +71,7 @@ public final class VolumeCommand {
                 names = "--chunk-size",
                 paramLabel = "SIZE",
                 converter = UnitOptions.Mebibytes.class,
-                description = "Size of a chunk, 1M to 64M; default: 64M.")
+                description = "Size of a chunk, a power of two from 1M to 64M; default: 64M.")
         int chunkMib = CHUNK_MIB;
 
         /** The option of release 0.1.0. */
@@ -103,7 +103,7 @@ public final class VolumeCommand {
             chunkMib = Objects.requireNonNullElse(oldChunkMib, chunkMib);
             if (replicas < 1 || replicas > 7 || chunkMib < 1 || chunkMib > 64) {
                 throw new CliException(
-                        ExitCode.USAGE, "replicas are 1 to 7, and a chunk has 1 to 64 MiB");
+                        ExitCode.USAGE, "--replicas takes 1 to 7, and --chunk-size 1M to 64M");
             }
             if (isPrivate) {
                 if (owner != null || admin.isGiven()) {

@@ -54,7 +54,7 @@ final class Lz4Blocks {
                     Errno.EIO,
                     "a block of a pack has a wrong size");
         } catch (LZ4Exception e) {
-            throw new FsException(Errno.EIO, "a block of a pack is no LZ4", e);
+            throw new FsException(Errno.EIO, "a block of a pack is not LZ4", e);
         }
     }
 }

@@ -65,7 +65,7 @@ final class TidyTest {
                     "OpenPort",
                     "Poll",
                     "RaftLink",
-                    "ReplicaPuller",
+                    "ReplicaCopy",
                     "SharedChunks",
                     "SharedDevice",
                     "SharedIo",

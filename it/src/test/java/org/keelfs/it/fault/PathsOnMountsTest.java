@@ -44,6 +44,7 @@ final class PathsOnMountsTest {
                 is "$(admin layout $A/f)" "$(admin layout /$N/f)"
                 exits 2 admin ls $A --volume other; says 'not of other'
                 mkdir -p $D/mnt1$B/inner; is "$(admin ls $B | tr -d /)" inner
+                admin quota set /$N --files 9; exits 4 admin quota remove $B; admin quota remove /$N
                 """);
     }
 

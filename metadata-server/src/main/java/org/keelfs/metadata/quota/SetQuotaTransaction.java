@@ -35,7 +35,7 @@ public record SetQuotaTransaction(SetQuotaRequest request) implements Transactio
         UsageTables usage = tables.usage();
         boolean exists = usage.quota(account) != null;
         if (request.getRemove()) {
-            FsException.require(exists, Errno.ENOENT, "there is no such quota");
+            FsException.require(exists, Errno.ENOENT, QuotaRow.MISSING);
             usage.deleteQuota(account);
         } else {
             FsException.require(
