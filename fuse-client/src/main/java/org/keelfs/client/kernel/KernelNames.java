@@ -1,9 +1,7 @@
 package org.keelfs.client.kernel;
 
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
@@ -56,12 +54,6 @@ public final class KernelNames {
 
     private static final int AGAIN_NAMES_MAX = 1_000;
 
-    /** A call that is repeated after ESTALE comes back within this time. */
-    private static final long COMES_BACK_NS = 10_000_000_000L;
-
-    /** When it has come back, it may ask more than once within this time. */
-    static final long SECOND_ATTEMPT_NS = 200_000_000;
-
     /** Pause between two checks for a call that keeps the names from expiring. */
     private static final long POLL_INTERVAL_MS = 50;
 
@@ -73,15 +65,6 @@ public final class KernelNames {
         private long untilNs = toldNs;
         private long quietUntilNs = toldNs;
         private boolean expiring;
-
-        /** Threads that got ESTALE, and until when their calls count as a second attempt. */
-        private final Map<Integer, Long> staleRetryUntilNs = new HashMap<>();
-
-        /**
-         * Threads whose second attempt has met the present expiry. It is still that attempt however
-         * long it takes: their next call waits for the end of the expiry.
-         */
-        private final Set<Integer> repeating = new HashSet<>();
 
         /** Removed from the table. */
         private boolean forgotten;
@@ -169,6 +152,11 @@ public final class KernelNames {
         return told == null || !isExpiring(told);
     }
 
+    /** {@link KernelCache#repeatsAfterStale}. */
+    public boolean mayAskToRepeat(Call call) {
+        return kernel.repeatsAfterStale(call.pid());
+    }
+
     private static boolean isExpiring(Directory told) {
         synchronized (told) {
             return told.expiring;
@@ -230,7 +218,7 @@ public final class KernelNames {
             total.addAndGet(-CachedDirectory.weight(names));
             if (names.isEmpty()) {
                 told.expiring = false;
-                told.repeating.clear();
+
                 told.notifyAll();
             }
             return names;
@@ -244,49 +232,36 @@ public final class KernelNames {
      * these were dropped. The names cannot expire before this answer. So the answer is ESTALE: the
      * kernel then releases the lock and repeats the call. This attempt asks for each name, also for
      * those that have not expired (LOOKUP_REVAL of fs/namei.c). So it need not wait, even if the
-     * names are expiring once more by then. A second ESTALE would reach the program.
+     * names are expiring once more by then. A second ESTALE would reach the program. A call that
+     * the kernel never repeats, such as fchmod(2), uses no name of the directory, and does not wait
+     * either.
      */
     public void awaitExpired(Call call, InodeId directory) {
         Directory told = directories.get(directory);
-        if (told == null || !isExpiring(told)) {
-            return;
-        }
-        call.beforeWait();
-        synchronized (told) {
-            while (told.expiring) {
-                if (kernel.isLockedByAsker(directory)) {
-                    if (isSecondAttempt(told, call.pid())) {
-                        return;
-                    }
-                    throw new FsException(
-                            Errno.ESTALE, directory + ": the caller has locked the directory");
-                }
-                try {
-                    told.wait(POLL_INTERVAL_MS);
-                } catch (InterruptedException e) {
-                    throw new FsException(Errno.EINTR, "interrupted while names were expired");
-                }
+        while (told != null && isExpiring(told)) {
+            call.beforeWait();
+            if (kernel.isLockedByAsker(directory) && !SystemCall.of(call.pid()).locksNothing()) {
+                FsException.require(
+                        !kernel.repeatsAfterStale(call.pid()),
+                        Errno.ESTALE,
+                        "the caller has locked the directory");
+                return;
             }
+            awaitChange(told);
         }
     }
 
-    /** Whether this thread has just got ESTALE. If not, notes that it gets ESTALE now. */
-    private static boolean isSecondAttempt(Directory told, int thread) {
-        if (thread == 0) {
-            return false; // The kernel itself asks, or a thread of another PID namespace.
+    @SuppressWarnings("WaitNotInLoop") // the loop is the caller's
+    private static void awaitChange(Directory told) {
+        synchronized (told) {
+            try {
+                if (told.expiring) {
+                    told.wait(POLL_INTERVAL_MS);
+                }
+            } catch (InterruptedException e) {
+                throw new FsException(Errno.EINTR, "interrupted while names were expired");
+            }
         }
-        if (told.repeating.contains(thread)) {
-            return true;
-        }
-        long now = System.nanoTime();
-        told.staleRetryUntilNs.values().removeIf(untilNs -> now - untilNs > 0);
-        Long untilNs = told.staleRetryUntilNs.get(thread);
-        long leftNs = untilNs == null ? COMES_BACK_NS : Math.min(untilNs - now, SECOND_ATTEMPT_NS);
-        told.staleRetryUntilNs.put(thread, now + leftNs);
-        if (untilNs != null) {
-            told.repeating.add(thread);
-        }
-        return untilNs != null;
     }
 
     /** Removes entries whose time is over. Called about every second. */
@@ -295,9 +270,8 @@ public final class KernelNames {
         for (var e : directories.entrySet()) {
             Directory told = e.getValue();
             synchronized (told) {
-                told.staleRetryUntilNs.values().removeIf(untilNs -> now - untilNs > 0);
                 boolean over = now - told.untilNs > 0 && now - told.quietUntilNs > 0;
-                if (over && !told.expiring && told.staleRetryUntilNs.isEmpty()) {
+                if (over && !told.expiring) {
                     told.forgotten = true;
                     total.addAndGet(-CachedDirectory.weight(told.names));
                     directories.remove(e.getKey(), told);

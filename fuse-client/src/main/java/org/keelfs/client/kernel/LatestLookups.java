@@ -1,6 +1,8 @@
 package org.keelfs.client.kernel;
 
-import java.util.concurrent.atomic.AtomicLongArray;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicLong;
+import org.keelfs.base.BoundedMap;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.api.Call;
@@ -19,24 +21,24 @@ import org.keelfs.model.InodeId;
  * that its lookup has found, even if another mount has replaced the file meanwhile.
  */
 public final class LatestLookups {
-    /** Threads with the same remainder share a slot. At worst a call is repeated. */
-    private static final int SLOTS = 1 << 12;
+    private static final int THREADS_MAX = 16_384;
 
     /** For each thread the inode, or its complement when the thread has also read attributes. */
-    private final AtomicLongArray found = new AtomicLongArray(SLOTS);
+    private final Map<Integer, AtomicLong> found = BoundedMap.lru(THREADS_MAX);
 
     public void onFound(Call call, InodeId inode) {
-        found.set(slot(call), inode.value());
+        slot(call).set(inode.value());
     }
 
     /** Whether the caller's last lookup has found this inode. */
     boolean isLatest(Call call, InodeId inode) {
-        long last = found.get(slot(call));
+        long last = slot(call).get();
         return last == inode.value() || last == ~inode.value();
     }
 
-    private static int slot(Call call) {
-        return call.pid() & (SLOTS - 1);
+    /** Threads share no slot: the lookup of one would fail the second attempt of another. */
+    private synchronized AtomicLong slot(Call call) {
+        return found.computeIfAbsent(call.pid(), _ -> new AtomicLong());
     }
 
     /**
@@ -48,13 +50,13 @@ public final class LatestLookups {
      */
     public void onAttributes(Call call, InodeId inode, boolean unnamed) {
         long value = inode.value();
-        boolean justFound = found.compareAndSet(slot(call), value, ~value);
+        boolean justFound = slot(call).compareAndSet(value, ~value);
         check(call, inode, unnamed && !justFound);
     }
 
     /** The caller opens the file. Parameters and errors as for {@link #onAttributes}. */
     public void onOpen(Call call, InodeId inode, boolean unnamed) {
-        long last = found.getAndSet(slot(call), 0);
+        long last = slot(call).getAndSet(0);
         check(call, inode, unnamed && last != inode.value() && last != ~inode.value());
     }
 

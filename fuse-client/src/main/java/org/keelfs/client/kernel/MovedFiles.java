@@ -1,11 +1,6 @@
 package org.keelfs.client.kernel;
 
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.util.Set;
 import java.util.concurrent.atomic.AtomicReferenceArray;
-import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -29,17 +24,6 @@ public final class MovedFiles {
 
     /** Inodes with the same remainder share a slot. */
     private static final int SLOTS = 1 << 16;
-
-    /** Numbers of rename, renameat and renameat2 on x86-64. */
-    private static final Set<String> X86_RENAMES = Set.of("82", "264", "316");
-
-    /** Numbers of renameat and renameat2 on arm64 and others (asm-generic/unistd.h). */
-    private static final Set<String> GENERIC_RENAMES = Set.of("38", "276");
-
-    /** A thread that has sent a request sleeps within this time, also on a busy host. */
-    private static final long ASLEEP_NS = 1_000_000_000;
-
-    private static final long POLL_INTERVAL_NS = 100_000;
 
     /** A name of an inode. */
     public record ToldName(InodeId inode, InodeId parent, Name name) {}
@@ -90,7 +74,10 @@ public final class MovedFiles {
         }
         if (found.isDirectory()) {
             onTold(inode, parent, name);
-            throw new FsException(Errno.ESTALE, inode + " has been moved");
+            // With ENOENT the kernel sends RENAME, which finds that the old name is gone.
+            throw new FsException(
+                    kernel.repeatsAfterStale(call.pid()) ? Errno.ESTALE : Errno.ENOENT,
+                    inode + " has been moved");
         }
         // The kernel applies the rename to the alias only.
         kernel.invalidateAttributes(inode);
@@ -100,18 +87,6 @@ public final class MovedFiles {
     /** False also when this process may not inspect the caller (proc_pid_syscall(5)). */
     private static boolean isInRename(Call call) {
         call.beforeWait();
-        Path file = Path.of("/proc/" + call.pid() + "/syscall");
-        long beganNs = System.nanoTime();
-        try {
-            String state = Files.readString(file);
-            while (state.startsWith("running") && System.nanoTime() - beganNs < ASLEEP_NS) {
-                LockSupport.parkNanos(POLL_INTERVAL_NS);
-                state = Files.readString(file);
-            }
-            boolean x86 = Files.readString(Path.of("/proc/sys/kernel/arch")).startsWith("x86_64");
-            return (x86 ? X86_RENAMES : GENERIC_RENAMES).contains(state.split(" ", 2)[0]);
-        } catch (IOException _) {
-            return false;
-        }
+        return SystemCall.of(call.pid()).isRename();
     }
 }

@@ -32,6 +32,11 @@ public record RootedKernelCache(KernelCache kernel, InodeId root) implements Ker
     }
 
     @Override
+    public boolean repeatsAfterStale(int thread) {
+        return kernel.repeatsAfterStale(thread);
+    }
+
+    @Override
     public boolean mapsDirectHandles() {
         return kernel.mapsDirectHandles();
     }

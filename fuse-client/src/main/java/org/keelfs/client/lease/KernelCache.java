@@ -41,6 +41,14 @@ public interface KernelCache {
         return false;
     }
 
+    /**
+     * Whether the kernel would repeat the present system call of a thread after ESTALE. Otherwise
+     * the program would get this error.
+     */
+    default boolean repeatsAfterStale(int thread) {
+        return true;
+    }
+
     /** Whether programs can map a handle that goes past the cache, with MAP_SHARED (Linux 6.6). */
     default boolean mapsDirectHandles() {
         return false;

@@ -352,31 +352,28 @@ final class NamespaceOperations {
         Entry found = lookup(call, parent, name);
         if (!found.attributes().isRegular() || !mayOpen(call, found.attributes(), flags)) {
             // The kernel looks up the name again, and checks type and permissions itself.
-            throw new FsException(Errno.ESTALE);
+            FsException.require(!kernelNames.mayAskToRepeat(call), Errno.ESTALE, "the name exists");
+            throw new FsException(
+                    switch (found.attributes().type()) {
+                        case REGULAR -> Errno.EACCES;
+                        case DIRECTORY -> Errno.EISDIR;
+                        default -> Errno.EEXIST;
+                    });
         }
         return new Created(found, files.open(call, found.attributes().inode(), flags));
     }
 
-    /**
-     * Whether mode bits or capabilities alone let the caller open the file. The kernel does not
-     * check this after CREATE.
-     */
+    /** Whether the caller may open the file. The kernel does not check this after CREATE. */
     private boolean mayOpen(Call call, Attributes found, int flags) {
         int access = flags & OpenFlags.ACCESS_MASK;
         int mask = access == OpenFlags.READ_ONLY ? 4 : access == OpenFlags.WRITE_ONLY ? 2 : 6;
         boolean truncates = (flags & OpenFlags.TRUNCATE) != 0;
         mask = truncates ? mask | 2 : mask;
-        if (Permissions.overrides(found, call.caller(), mask)) {
-            return true;
-        }
-        int bits = found.mode();
-        if (call.caller().uid() == found.uid()) {
-            bits >>= 6;
-        } else if (call.caller().isInGroup(found.gid())) {
-            bits >>= 3;
-        }
-        boolean listed = reader.xattrs(call, found.inode()).containsKey(ACCESS_ACL);
-        return !listed && (mask & ~bits) == 0;
+        return Permissions.allows(
+                found,
+                () -> reader.xattrs(call, found.inode()).get(ACCESS_ACL),
+                call.caller(),
+                mask);
     }
 
     Created createUnnamed(Call call, InodeId parent, int mode, int flags) {

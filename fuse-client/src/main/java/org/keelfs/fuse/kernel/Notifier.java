@@ -119,6 +119,11 @@ final class Notifier implements KernelCache {
                 && !requests.mayLock(directory);
     }
 
+    @Override
+    public boolean repeatsAfterStale(int thread) {
+        return requests.retries.repeats(thread);
+    }
+
     private record Expiring(InodeId directory, long sinceNs) {}
 
     /**

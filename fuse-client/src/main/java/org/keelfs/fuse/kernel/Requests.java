@@ -8,6 +8,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.client.activity.MountInspector;
 import org.keelfs.client.activity.Processes;
 import org.keelfs.client.activity.WaitingCall;
+import org.keelfs.client.kernel.SystemCall;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.Getxattr;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.ReadIn;
 import org.keelfs.fuse.kernel.protocol.Opcode;
@@ -168,6 +169,8 @@ final class Requests {
     /** Requests whose process got a signal that does not kill it. */
     private final ConcurrentHashMap.KeySetView<Ticket, Boolean> signalled =
             ConcurrentHashMap.newKeySet();
+
+    final StaleRetries retries = new StaleRetries(SystemCall::of);
 
     private final long[] early = new long[EARLY_MAX];
     private int earlyNext;

@@ -99,6 +99,7 @@ final class Serving {
     private boolean serve(Exchange x, boolean mayBlock) {
         try {
             int bytes = mayBlock ? dispatchWaiting(x) : dispatch.serve(x, false);
+            beforeAnswer(x, null);
             if (bytes != Dispatch.NO_REPLY && !x.replyOk(bytes)) {
                 dispatch.undo(x);
             }
@@ -107,7 +108,9 @@ final class Serving {
             if (e instanceof WouldBlock && !mayBlock) {
                 return false;
             }
-            x.replyError(failures.errno(x, e));
+            Errno errno = failures.errno(x, e);
+            beforeAnswer(x, errno);
+            x.replyError(errno);
             count(x, 0);
         }
         return true;
@@ -119,6 +122,10 @@ final class Serving {
         } finally {
             requests.onAnswer(x);
         }
+    }
+
+    private void beforeAnswer(Exchange x, @Nullable Errno errno) {
+        requests.retries.onAnswer(x.pid(), x.opcode(), errno == Errno.ESTALE, x.sinceNs());
     }
 
     /**
@@ -261,6 +268,7 @@ final class Serving {
         } finally {
             requests.leave(x, ticket);
         }
+        beforeAnswer(x, errno);
         NativeBuffer reply = smallReplies.take();
         try {
             Exchange answered = x.withReply(reply);

@@ -10,7 +10,6 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -38,6 +37,12 @@ final class KernelNamesTest {
     private static final class Kernel implements KernelCache {
         private final List<String> expired = new ArrayList<>();
         private boolean lockedByAsker;
+        private boolean repeats = true;
+
+        @Override
+        public boolean repeatsAfterStale(int thread) {
+            return repeats;
+        }
 
         @Override
         public void expireNames(InodeId directory, Collection<Name> names) {
@@ -56,7 +61,7 @@ final class KernelNamesTest {
     }
 
     private static Call call(boolean mayBlock) {
-        return new Call(Caller.ROOT, 1, 0, mayBlock);
+        return new Call(Caller.ROOT, Integer.MAX_VALUE, 0, mayBlock);
     }
 
     @Test
@@ -101,6 +106,18 @@ final class KernelNamesTest {
         assertEquals(List.of("8/moved"), kernel.expired);
     }
 
+    @Test
+    void aRenameIsSentBackOnceForBothDirectories() {
+        for (InodeId directory : List.of(DIRECTORY, OTHER)) {
+            assertTrue(names.tell(directory, NAME) > 0);
+            recall(directory);
+        }
+        kernel.lockedByAsker = true;
+        assertThrows(FsException.class, () -> names.awaitExpired(call(true), DIRECTORY));
+        kernel.repeats = false;
+        names.awaitExpired(call(true), OTHER);
+    }
+
     /** The other mount may have given the old name to another file before the rename. */
     @Test
     void aNameThatMovesWhileItExpiresIsLookedUpAgain() {
@@ -128,40 +145,6 @@ final class KernelNamesTest {
         assertEquals(Collections.nCopies(4, "7/name"), kernel.expired);
     }
 
-    /** rename(2) asks several times, and each answer may wait for a server that restarts. */
-    @Test
-    void aSlowSecondAttemptIsNotSentBack() throws InterruptedException {
-        assertTrue(names.tell(DIRECTORY, NAME) > 0);
-        recall(DIRECTORY);
-        kernel.lockedByAsker = true;
-        assertThrows(FsException.class, () -> names.awaitExpired(call(true), DIRECTORY));
-        names.awaitExpired(call(true), DIRECTORY);
-        TimeUnit.NANOSECONDS.sleep(2 * KernelNames.SECOND_ATTEMPT_NS);
-        names.awaitExpired(call(true), DIRECTORY);
-
-        tasks.remove().run();
-        assertTrue(names.tell(OTHER, NAME) > 0);
-        names.move(OTHER, NAME, DIRECTORY, MOVED);
-        assertThrows(
-                FsException.class, () -> names.awaitExpired(call(true), DIRECTORY), "a new call");
-    }
-
-    @Test
-    void aSecondAttemptMayComeAfterTheEndOfTheLease() throws InterruptedException {
-        var brief = new KernelNames(_ -> 1, tasks::add, kernel);
-        assertTrue(brief.tell(DIRECTORY, NAME) > 0);
-        brief.takeBack(DIRECTORY);
-        kernel.lockedByAsker = true;
-        assertThrows(FsException.class, () -> brief.awaitExpired(call(true), DIRECTORY));
-        tasks.remove().run();
-        TimeUnit.NANOSECONDS.sleep(KernelNames.QUIET_NS);
-        brief.sweep();
-
-        assertTrue(brief.tell(DIRECTORY, NAME) > 0);
-        brief.takeBack(DIRECTORY);
-        brief.awaitExpired(call(true), DIRECTORY);
-    }
-
     /** The kernel repeats a call after ESTALE only once. */
     @Test
     void aCallWithTheDirectoryLockedIsSentBackOnceHoweverOftenNamesExpire() {
@@ -170,6 +153,7 @@ final class KernelNamesTest {
         kernel.lockedByAsker = true;
         var e = assertThrows(FsException.class, () -> names.awaitExpired(call(true), DIRECTORY));
         assertEquals(Errno.ESTALE, e.errno());
+        kernel.repeats = false;
         tasks.remove().run();
 
         assertTrue(names.tell(OTHER, NAME) > 0);

@@ -34,6 +34,13 @@ final class LatestLookupsTest {
     }
 
     @Test
+    void theLookupOfAnotherThreadChangesNothing() {
+        lookups.onFound(ONE, FILE);
+        lookups.onFound(new Call(Caller.ROOT, 1 + 4096, 0, true), OTHER);
+        lookups.onOpen(ONE, FILE, true);
+    }
+
+    @Test
     void whoComesByAnOldNameLooksAgain() {
         assertStale(() -> lookups.onOpen(ONE, FILE, true));
         lookups.onFound(ONE, FILE);

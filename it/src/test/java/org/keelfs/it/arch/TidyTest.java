@@ -58,7 +58,7 @@ final class TidyTest {
                     "LockCalls",
                     "LostAndFound",
                     "MissedWrites",
-                    "MovedFiles",
+                    "SystemCall",
                     "Notifier",
                     "OldGeneration",
                     "OpenFiles",

@@ -1,0 +1,100 @@
+package org.keelfs.client.kernel;
+
+import java.io.IOException;
+import java.lang.management.ManagementFactory;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Set;
+import java.util.concurrent.locks.LockSupport;
+
+/**
+ * The system call in which a thread of a program waits (proc_pid_syscall(5)).
+ *
+ * @param registers its number, arguments, stack pointer and program counter, as the kernel prints
+ *     them. Empty if this process may not inspect the thread.
+ */
+public record SystemCall(String registers) {
+    /** The call of a thread that cannot be inspected. */
+    public static final SystemCall UNKNOWN = new SystemCall("");
+
+    /** A thread that has sent a request sleeps within this time, also on a busy host. */
+    private static final long ASLEEP_NS = 1_000_000_000;
+
+    private static final long POLL_INTERVAL_NS = 100_000;
+
+    private static final int FIELDS = 9;
+    private static final int STACK_POINTER_FIELD = 7;
+
+    /** Other machines have the numbers of asm-generic/unistd.h. */
+    private static final boolean IS_X86 = isX86();
+
+    /** rename, renameat and renameat2. */
+    private static final Set<Integer> RENAMES = IS_X86 ? Set.of(82, 264, 316) : Set.of(38, 276);
+
+    /** The families of stat, access, readlink and chdir. */
+    private static final Set<Integer> LOOKS =
+            IS_X86
+                    ? Set.of(4, 5, 6, 262, 332, 21, 269, 439, 89, 267, 80, 81)
+                    : Set.of(79, 80, 291, 48, 439, 78, 49, 50);
+
+    /** getdents, fchmod, fchown, the xattr calls on a descriptor, ioctl and bind. */
+    private static final Set<Integer> UNREPEATED =
+            IS_X86
+                    ? Set.of(78, 217, 91, 93, 190, 193, 196, 199, 16, 49)
+                    : Set.of(61, 52, 55, 7, 10, 13, 16, 29, 200);
+
+    /** Without a path this is futimens(3). */
+    private static final int UTIMENSAT = IS_X86 ? 280 : 88;
+
+    private static boolean isX86() {
+        return ManagementFactory.getOperatingSystemMXBean().getArch().equals("amd64");
+    }
+
+    /** The present call of a thread that has sent a request. Waits until the thread sleeps. */
+    public static SystemCall of(int thread) {
+        Path file = Path.of("/proc/" + thread + "/syscall");
+        long beganNs = System.nanoTime();
+        try {
+            String state = Files.readString(file);
+            while (state.startsWith("running")) {
+                if (System.nanoTime() - beganNs > ASLEEP_NS) {
+                    return UNKNOWN;
+                }
+                LockSupport.parkNanos(POLL_INTERVAL_NS);
+                state = Files.readString(file);
+            }
+            return new SystemCall(state.strip());
+        } catch (IOException _) {
+            return UNKNOWN;
+        }
+    }
+
+    /** -1 if unknown, and for a 32-bit program, which has other numbers. */
+    private int number() {
+        String[] fields = registers.split(" ", FIELDS);
+        return fields.length == FIELDS
+                        && fields[STACK_POINTER_FIELD].length() > "0xffffffff".length()
+                ? Integer.parseInt(fields[0])
+                : -1;
+    }
+
+    boolean isRename() {
+        return RENAMES.contains(number());
+    }
+
+    /** Whether the call surely has no directory locked while it asks for attributes. */
+    boolean locksNothing() {
+        return LOOKS.contains(number());
+    }
+
+    /** Whether the kernel surely passes ESTALE to the program, without a second attempt. */
+    public boolean isNeverRepeated() {
+        return UNREPEATED.contains(number())
+                || (number() == UTIMENSAT && registers.split(" ", FIELDS)[2].equals("0x0"));
+    }
+
+    /** Whether both may be the same call. Two turns of a loop may look the same too. */
+    public boolean mayBe(SystemCall other) {
+        return equals(other) || equals(UNKNOWN) || other.equals(UNKNOWN);
+    }
+}
