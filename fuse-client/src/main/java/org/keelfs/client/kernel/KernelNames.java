@@ -11,6 +11,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.ToLongFunction;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.client.activity.SystemCall;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.cache.CachedDirectory;
 import org.keelfs.client.lease.KernelCache;

@@ -4,6 +4,7 @@ import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.client.activity.SystemCall;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.Entry;
 import org.keelfs.client.lease.KernelCache;

@@ -1,9 +1,10 @@
 package org.keelfs.fuse.kernel;
 
-import com.github.benmanes.caffeine.cache.Caffeine;
+import java.util.Comparator;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.IntFunction;
-import org.keelfs.client.kernel.SystemCall;
+import org.keelfs.client.activity.SystemCall;
 import org.keelfs.fuse.kernel.protocol.Opcode;
 
 /**
@@ -25,12 +26,7 @@ final class StaleRetries {
 
     private record Retry(SystemCall call, long untilNs) {}
 
-    private final Map<Integer, Retry> retries =
-            Caffeine.newBuilder()
-                    .maximumSize(THREADS_MAX)
-                    .executor(Runnable::run)
-                    .<Integer, Retry>build()
-                    .asMap();
+    private final Map<Integer, Retry> retries = new ConcurrentHashMap<>();
     private final IntFunction<SystemCall> calls;
 
     /**
@@ -47,6 +43,11 @@ final class StaleRetries {
      */
     void onAnswer(int thread, int opcode, boolean stale, long sinceNs) {
         if (stale && thread != 0) {
+            if (retries.size() >= THREADS_MAX) {
+                retries.entrySet().stream()
+                        .min(Comparator.comparingLong(each -> each.getValue().untilNs - sinceNs))
+                        .ifPresent(oldest -> retries.remove(oldest.getKey()));
+            }
             retries.put(thread, new Retry(calls.apply(thread), System.nanoTime() + OUTSIDE_NS));
         } else if (retries.get(thread) instanceof Retry retry) {
             if (mayPrecedeWork(opcode) && sinceNs - retry.untilNs < 0) {

@@ -1,4 +1,4 @@
-package org.keelfs.client.kernel;
+package org.keelfs.client.activity;
 
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
@@ -78,12 +78,13 @@ public record SystemCall(String registers) {
                 : -1;
     }
 
-    boolean isRename() {
+    /** Whether this is rename(2) or one of its variants. */
+    public boolean isRename() {
         return RENAMES.contains(number());
     }
 
     /** Whether the call surely has no directory locked while it asks for attributes. */
-    boolean locksNothing() {
+    public boolean locksNothing() {
         return LOOKS.contains(number());
     }
 
