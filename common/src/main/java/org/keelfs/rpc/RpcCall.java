@@ -8,6 +8,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.CallTrace;
 import org.keelfs.base.TransferProgress;
 
 /**
@@ -100,7 +101,7 @@ final class RpcCall {
     }
 
     void complete(RpcReply reply) {
-        if (!settle()) {
+        if (!settle("ok")) {
             reply.release();
             return;
         }
@@ -117,7 +118,7 @@ final class RpcCall {
     }
 
     void fail(RpcStatus status, String reason) {
-        if (settle()) {
+        if (settle(status.name())) {
             future.completeExceptionally(
                     new RpcException(status, method + " to " + peer + ": " + reason));
         }
@@ -161,17 +162,20 @@ final class RpcCall {
 
     private void onCancel() {
         boolean sent = frame == null;
-        if (settle() && sent && link != null) {
+        if (settle("CANCELLED") && sent && link != null) {
             link.sendCancel(id);
         }
     }
 
     /** Ends the call. Returns false when it had ended before. */
-    private boolean settle() {
+    private boolean settle(String result) {
         if (settled) {
             return false;
         }
         settled = true;
+        if (CallTrace.PROCESS.isOn()) {
+            CallTrace.PROCESS.add(beganNs, "rpc", method.name(), 0, peer, result);
+        }
         if (timeout != null) {
             timeout.cancel(false);
         }

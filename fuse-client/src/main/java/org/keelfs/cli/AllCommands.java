@@ -26,6 +26,7 @@ import org.keelfs.cli.mount.MountCommand;
 import org.keelfs.cli.mount.NfsCommand;
 import org.keelfs.cli.mount.SyncCommand;
 import org.keelfs.cli.mount.TopCommand;
+import org.keelfs.cli.mount.TraceCommand;
 import org.keelfs.cli.mount.UmountCommand;
 import org.keelfs.cli.mount.WaitsCommand;
 import org.keelfs.cli.pack.LayoutCommand;
@@ -89,6 +90,7 @@ import picocli.CommandLine.Command;
             DebugCommand.class,
             TopCommand.class,
             WaitsCommand.class,
+            TraceCommand.class,
             NodeRunCommand.class,
             CoordCommand.class,
             MetadataServersCommand.class,

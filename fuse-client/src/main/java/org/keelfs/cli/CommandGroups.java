@@ -20,7 +20,7 @@ final class CommandGroups {
                     new TaskGroup(
                             "Keep and restore old versions", "snapshot versions restore watch"),
                     new TaskGroup("Limit and save space", "du quota pack layout"),
-                    new TaskGroup("Monitor", "status dashboard top waits bench debug"),
+                    new TaskGroup("Monitor", "status dashboard top waits trace bench debug"),
                     new TaskGroup("Maintain and repair", "node metadata session heal fsck"),
                     new TaskGroup("Run servers by hand", "coord metadata-server storage-node pki"),
                     new TaskGroup("Set up the shell", "completion"));

@@ -13,6 +13,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.CallTrace;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
 import org.keelfs.client.activity.Activity.Done;
 import org.keelfs.client.activity.Activity.Kind;
 import org.keelfs.metrics.Latencies;
@@ -54,6 +57,18 @@ public final class MountInspector implements Inspector {
 
     /** Extended attribute with the fingerprint of the cluster's certificate authority, in ASCII. */
     public static final String CLUSTER = "system.keelfs.cluster";
+
+    /**
+     * Prefix of extended attributes with a {@link CallTrace.TracePage} as JSON. The cursor follows.
+     * Only for root and the owner of the mount.
+     */
+    public static final String TRACE = "system.keelfs.trace.";
+
+    /** XATTR_SIZE_MAX of Linux. */
+    private static final int ANSWER_BYTES_MAX = 64 << 10;
+
+    /** So many calls with short names fit into an answer. */
+    private static final int SPANS_MAX = 400;
 
     private static final Logger LOG = LoggerFactory.getLogger(MountInspector.class);
 
@@ -142,7 +157,8 @@ public final class MountInspector implements Inspector {
         return text.equals(WAITS)
                 || text.equals(PROCESSES)
                 || text.equals(SYNC)
-                || text.equals(CLUSTER);
+                || text.equals(CLUSTER)
+                || text.startsWith(TRACE);
     }
 
     /**
@@ -151,6 +167,9 @@ public final class MountInspector implements Inspector {
      */
     @Override
     public byte[] answer(Name question, int uid, int thread) {
+        if (question.toString().startsWith(TRACE)) {
+            return trace(question.toString().substring(TRACE.length()));
+        }
         if (question.toString().equals(CLUSTER)) {
             return cluster.getBytes(StandardCharsets.US_ASCII);
         }
@@ -163,6 +182,20 @@ public final class MountInspector implements Inspector {
                                         .toList(),
                                 true)
                         : processes(uid);
+        return toJson(answer);
+    }
+
+    private byte[] trace(String cursor) {
+        FsException.require(cursor.matches("-?[0-9]{1,18}"), Errno.EINVAL, "not a cursor");
+        for (int count = SPANS_MAX; ; count /= 2) {
+            byte[] page = toJson(CallTrace.PROCESS.read(Long.parseLong(cursor), count));
+            if (page.length <= ANSWER_BYTES_MAX) {
+                return page;
+            }
+        }
+    }
+
+    private byte[] toJson(Object answer) {
         try {
             return json.writeValueAsBytes(answer);
         } catch (JsonProcessingException e) {

@@ -8,6 +8,8 @@ import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
 import org.keelfs.client.activity.Inspector;
 import org.keelfs.client.activity.MountInspector;
 import org.keelfs.client.api.FileSystem;
@@ -133,11 +135,16 @@ public final class Mount {
         return new Inspector() {
             @Override
             public byte[] answer(Name question, int uid, int thread) {
+                boolean isOwner = uid == 0 || uid == Host.ownId("unix:uid");
+                FsException.require(
+                        isOwner || !question.toString().startsWith(MountInspector.TRACE),
+                        Errno.EACCES,
+                        "not the owner of the mount");
                 if (!question.toString().equals(MountInspector.SYNC)) {
                     return stack.inspector().answer(question, uid, thread);
                 }
                 stack.vfs().finalFlush().flushMappedPages();
-                stack.vfs().finalFlush().syncAndReport(uid == 0 || uid == Host.ownId("unix:uid"));
+                stack.vfs().finalFlush().syncAndReport(isOwner);
                 return new byte[0];
             }
 

@@ -3,6 +3,7 @@ package org.keelfs.fuse.kernel;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.CallTrace;
 import org.keelfs.base.Errno;
 import org.keelfs.base.Invariant;
 import org.keelfs.client.activity.Activity;
@@ -126,6 +127,9 @@ final class Serving {
 
     private void beforeAnswer(Exchange x, @Nullable Errno errno) {
         requests.retries.onAnswer(x.pid(), x.opcode(), errno == Errno.ESTALE, x.sinceNs());
+        if (CallTrace.PROCESS.isOn()) {
+            TracedRequests.add(x, errno);
+        }
     }
 
     /**
