@@ -5,7 +5,7 @@ import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import org.keelfs.crypto.Sha256;
 
-/** The name of pushed bytes in a WRITE: their SHA-256. */
+/** The name of pushed bytes in a WRITE of a 0.1.0 mount: their SHA-256. */
 public final class PushHash {
     private PushHash() {}
 

@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Map;
+import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadFactory;
@@ -101,6 +102,7 @@ public final class RunningNode implements AutoCloseable {
     private final InspectService inspections;
     private final SectorService sectors;
     private final PushService pushes;
+    private final Executor hashers;
     private final ReplicaPuller mover;
     private final BufferPool pool;
     private final Meters metrics;
@@ -148,7 +150,8 @@ public final class RunningNode implements AutoCloseable {
             open.push(transport);
             this.mover = mover(store, index, scrubber, onFatal, transport);
             LeaderFinder server = metadataServer();
-            this.pushes = pushes(verifier, clock, server, cores);
+            this.hashers = worker("push-hasher", Math.clamp(cores / 4, 1, 4), WAITING_PUSHES_MAX);
+            this.pushes = pushes(verifier, clock, server);
             this.listener =
                     transport.listen(
                             new InetSocketAddress(config.host(), config.port()),
@@ -176,15 +179,14 @@ public final class RunningNode implements AutoCloseable {
         }
     }
 
-    private PushService pushes(
-            CapabilityVerifier verifier, ServerClock clock, RpcCaller server, int cores) {
+    private PushService pushes(CapabilityVerifier verifier, ServerClock clock, RpcCaller server) {
         var directory =
                 new NodeDirectory(
                         server,
                         node ->
                                 transport.connectToNode(
                                         node.getName(), node.getHost(), node.getPort(), 1));
-        var hashers = worker("push-hasher", Math.clamp(cores / 4, 1, 4), WAITING_PUSHES_MAX);
+
         return new PushService(verifier, clock, sectors.parked(), directory, hashers);
     }
 
@@ -402,7 +404,7 @@ public final class RunningNode implements AutoCloseable {
 
     private void onRequest(RpcRequest request) {
         switch (request.method()) {
-            case SECTORS -> sectors.onSectors(request);
+            case SECTORS -> sectors.onSectors(request, hashers);
             case PUSH -> pushes.onPush(request);
             case DROP_CHUNKS -> {
                 drops.onDrops(request.decode(DropChunksRequest.parser()).getDropsList());

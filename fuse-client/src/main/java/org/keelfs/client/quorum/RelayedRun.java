@@ -1,7 +1,7 @@
 package org.keelfs.client.quorum;
 
-import com.google.protobuf.ByteString;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.SequencedMap;
 import java.util.function.Function;
@@ -9,6 +9,7 @@ import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.model.NodeId;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.wire.RegisterCodec;
+import org.keelfs.wire.proto.NodeProto.PushTag;
 import org.keelfs.wire.proto.NodeProto.SectorBatchRequest;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
 import org.keelfs.wire.proto.RelayProto.PushRequest;
@@ -17,12 +18,12 @@ import org.keelfs.wire.proto.RelayProto.PushRequest;
  * A write on its way to the replicas that share a relay. Holds one count of its bytes for each of
  * them.
  *
- * @param hash SHA-256 of the bytes
+ * @param tags of the bytes, one for each replica; all have the same id
  */
 record RelayedRun(
         Function<NodeId, SignedCapability> capabilities,
         RegisterRequest.Write write,
-        ByteString hash,
+        Map<NodeId, PushTag> tags,
         SequencedMap<NodeId, NodeLink> links,
         AnswerSink sink) {
     List<NodeId> replicas() {
@@ -31,6 +32,10 @@ record RelayedRun(
 
     NodeLink link(NodeId node) {
         return Objects.requireNonNull(links.get(node));
+    }
+
+    private PushTag tag(NodeId node) {
+        return Objects.requireNonNull(tags.get(node));
     }
 
     /** Sends the write with its bytes. */
@@ -43,7 +48,10 @@ record RelayedRun(
     }
 
     PushRequest push(NodeId relay) {
-        var push = PushRequest.newBuilder().setCapability(capabilities.apply(relay));
+        var push =
+                PushRequest.newBuilder()
+                        .setId(tag(relay).getId())
+                        .setCapability(capabilities.apply(relay));
         for (NodeId node : links.keySet()) {
             if (!node.equals(relay)) {
                 push.addTargetsBuilder()
@@ -54,13 +62,13 @@ record RelayedRun(
         return push.build();
     }
 
-    /** The usual frame of this write, with the hash in the place of the bytes. */
+    /** The usual frame of this write, with the tag in the place of the bytes. */
     SectorBatchRequest frame(NodeId node) {
         var encoded =
                 RegisterCodec.encodeRequests(
                         List.of(capabilities.apply(node)),
                         List.of(new RegisterCodec.Operation(0, write)));
         encoded.payload().forEach(PayloadBuffer::release);
-        return encoded.message().toBuilder().setPushed(hash).build();
+        return encoded.message().toBuilder().setPushTag(tag(node)).build();
     }
 }

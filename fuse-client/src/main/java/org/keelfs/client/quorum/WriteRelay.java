@@ -1,8 +1,10 @@
 package org.keelfs.client.quorum;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import com.google.protobuf.ByteString;
 import java.util.ArrayDeque;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -19,11 +21,13 @@ import org.keelfs.register.RegisterRequest;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
+import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.GarbledFrameException;
 import org.keelfs.wire.MessageLimits;
-import org.keelfs.wire.PushHash;
+import org.keelfs.wire.PushTags;
 import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.SectorAnswer;
+import org.keelfs.wire.proto.NodeProto.PushTag;
 import org.keelfs.wire.proto.NodeProto.SectorBatchReply;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
 import org.keelfs.wire.proto.RelayProto.PushReply;
@@ -32,7 +36,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Sends the bytes of large writes once, to a replica that passes them on (DESIGN, "Relayed
- * writes"). Each replica then gets the WRITE with the hash of the bytes, and answers it. After any
+ * writes"). Each replica then gets the WRITE with a tag of the bytes, and answers it. After any
  * failure the same WRITE goes direct (R6). So a round sees no difference. Thread-safe; never
  * blocks.
  */
@@ -101,7 +105,7 @@ public final class WriteRelay {
     }
 
     /**
-     * Relays a write if that is worth it. Hashes its bytes on this thread.
+     * Relays a write if that is worth it. Computes the tags of its bytes on this thread.
      *
      * @param to the replicas, with one count of the bytes for each
      * @return the replicas that get the write from here; their counts are taken over
@@ -121,7 +125,10 @@ public final class WriteRelay {
         }
         var links = new LinkedHashMap<NodeId, NodeLink>();
         replicas.forEach(node -> links.put(node, nodes.link(node)));
-        var run = new RelayedRun(capabilities, write, PushHash.of(bytes.bytes()), links, sink);
+        ByteString id = PushTags.newId();
+        var tags = new HashMap<NodeId, PushTag>();
+        replicas.forEach(node -> tags.put(node, PushTags.of(id, bytes.bytes())));
+        var run = new RelayedRun(capabilities, write, tags, links, sink);
         synchronized (this) {
             waiting.add(run);
         }
@@ -209,7 +216,11 @@ public final class WriteRelay {
 
     private static PushReply decodePush(RpcReply reply) {
         try {
-            return reply.decode(PushReply.parser());
+            PushReply decoded = reply.decode(PushReply.parser());
+            if (!decoded.getById()) {
+                throw new RpcException(RpcStatus.REFUSED, "it is not upgraded yet");
+            }
+            return decoded;
         } finally {
             reply.release();
         }
@@ -218,7 +229,7 @@ public final class WriteRelay {
     private void onPushed(NextPush push, List<Integer> reached) {
         for (NodeId node : push.run.replicas()) {
             if (node.equals(push.relay) || reached.contains(node.value())) {
-                sendHash(push, node);
+                sendTag(push, node);
             } else {
                 shun(node, nodes.name(push.relay) + " could not pass bytes on to it");
                 resend(push.run, node);
@@ -226,7 +237,7 @@ public final class WriteRelay {
         }
     }
 
-    private void sendHash(NextPush push, NodeId node) {
+    private void sendTag(NextPush push, NodeId node) {
         RelayedRun run = push.run;
         var _ =
                 run.link(node)

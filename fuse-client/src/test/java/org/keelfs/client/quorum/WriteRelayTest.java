@@ -13,6 +13,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -39,7 +40,7 @@ import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
-import org.keelfs.wire.PushHash;
+import org.keelfs.wire.PushTags;
 import org.keelfs.wire.proto.NodeProto.SectorBatchReply;
 import org.keelfs.wire.proto.NodeProto.SectorBatchRequest;
 import org.keelfs.wire.proto.RelayProto.PushReply;
@@ -57,6 +58,7 @@ final class WriteRelayTest {
         HONEST,
         CHANGES_BYTES,
         ONLY_CLAIMS,
+        IS_OLD,
         REACHES_NOBODY,
         REFUSES,
         NEVER_ANSWERS
@@ -66,6 +68,7 @@ final class WriteRelayTest {
     private final BufferPool runs = new BufferPool("runs", 64 << 20);
     private final List<Relay> relays = cluster.nodes.stream().map(Relay::new).toList();
     private final AtomicLong sentBytes = new AtomicLong();
+    private final Set<ByteString> keys = ConcurrentHashMap.newKeySet();
     private final NodeConnections connections =
             new NodeConnections(
                     (_, _, port) -> relays.get(port - 1),
@@ -104,12 +107,13 @@ final class WriteRelayTest {
                 window = connections.relay().window();
                 return onPush(push, bytes);
             }
-            ByteString hash = ((SectorBatchRequest) body).getPushed();
-            if (hash.isEmpty()) {
+            var tag = ((SectorBatchRequest) body).getPushTag();
+            if (tag.getId().isEmpty()) {
                 return node.call(method, body, payload, timeoutMs);
             }
-            ByteString bytes = parked.remove(hash);
-            if (bytes == null) {
+            ByteString bytes = parked.remove(tag.getId());
+            assertTrue(keys.add(tag.getKey()), "a key for each replica and run");
+            if (bytes == null || !PushTags.matches(tag, bytes.asReadOnlyByteBuffer())) {
                 return reply(SectorBatchReply.newBuilder().setNoBytes(true).build());
             }
             PayloadBuffer joined = cluster.replies.allocate(bytes.size());
@@ -130,15 +134,18 @@ final class WriteRelayTest {
         }
 
         private CompletableFuture<RpcReply> onPush(PushRequest push, ByteString bytes) {
-            park(bytes);
-            var reply = PushReply.newBuilder();
+            park(push.getId(), bytes);
+            var reply = PushReply.newBuilder().setById(conduct != Conduct.IS_OLD);
             for (PushTarget target : push.getTargetsList()) {
                 switch (conduct) {
-                    case HONEST -> relays.get(target.getNode() - 1).park(bytes);
+                    case HONEST -> relays.get(target.getNode() - 1).park(push.getId(), bytes);
                     case CHANGES_BYTES ->
                             relays.get(target.getNode() - 1)
-                                    .park(ByteString.copyFromUtf8("?").concat(bytes.substring(1)));
-                    case ONLY_CLAIMS -> {}
+                                    .park(
+                                            push.getId(),
+                                            ByteString.copyFromUtf8("?")
+                                                    .concat(bytes.substring(1)));
+                    case ONLY_CLAIMS, IS_OLD -> {}
                     case REACHES_NOBODY -> {
                         return reply(reply.build());
                     }
@@ -155,8 +162,8 @@ final class WriteRelayTest {
             return reply(reply.build());
         }
 
-        private void park(ByteString bytes) {
-            parked.put(PushHash.of(bytes.asReadOnlyByteBuffer()), bytes);
+        private void park(ByteString id, ByteString bytes) {
+            parked.put(id, bytes);
         }
 
         private static CompletableFuture<RpcReply> reply(MessageLite body) {

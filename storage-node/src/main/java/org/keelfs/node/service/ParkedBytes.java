@@ -16,9 +16,9 @@ import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.PushHash;
 
 /**
- * Pushed runs that wait for their WRITE. A run is kept under its client and under the SHA-256 that
- * this node has computed. So a WRITE gets exactly the bytes that its sender has named, whichever
- * node brought them. Thread-safe.
+ * Pushed runs that wait for their WRITE. A run is kept under its client and the id of its push. The
+ * tag in the WRITE then proves the bytes. A run of a 0.1.0 mount is kept under the SHA-256 that
+ * this node has computed. Thread-safe.
  */
 public final class ParkedBytes {
     /** One client gets half of this, which is more than its pushes in flight. */
@@ -37,7 +37,7 @@ public final class ParkedBytes {
     private final Map<RunName, ParkedRun> runs = new ConcurrentHashMap<>();
     private final long keptMs;
 
-    private record RunName(ByteString subject, ByteString hash) {}
+    private record RunName(ByteString subject, ByteString name) {}
 
     /**
      * @param taken completes when a WRITE takes the bytes, which ends their timer
@@ -53,17 +53,22 @@ public final class ParkedBytes {
     }
 
     /**
-     * Hashes the bytes on the executor, and keeps them.
+     * Keeps the bytes. Without an id, it hashes them on the executor first.
      *
      * @param subject of the client's certificate
      * @return completes when a WRITE can find the bytes
      * @throws RpcException BUSY when the client's share is used up
      */
-    CompletableFuture<Void> park(ByteString subject, PayloadBuffer bytes, Executor hashers) {
+    CompletableFuture<Void> park(
+            ByteString subject, ByteString id, PayloadBuffer bytes, Executor hashers) {
         if (!budget.take(subject, bytes.length())) {
             throw new RpcException(RpcStatus.BUSY, "too many pushed bytes wait for their writes");
         }
         bytes.retain();
+        if (!id.isEmpty()) {
+            keep(new RunName(subject, id), bytes);
+            return CompletableFuture.allOf();
+        }
         try {
             return CompletableFuture.runAsync(
                     () -> keep(new RunName(subject, PushHash.of(bytes.bytes())), bytes), hashers);
@@ -91,13 +96,13 @@ public final class ParkedBytes {
     }
 
     /**
-     * Takes out the bytes of this hash, until {@link #onAnswered}. Null: the client has pushed
-     * none.
+     * Takes out the bytes of this id or hash, until {@link #onAnswered}. Null: the client has
+     * pushed none.
      *
      * @throws RpcException BUSY when too many writes of the client are unanswered
      */
-    @Nullable PayloadBuffer take(ByteString subject, ByteString hash) {
-        ParkedRun run = runs.remove(new RunName(subject, hash));
+    @Nullable PayloadBuffer take(ByteString subject, ByteString name) {
+        ParkedRun run = runs.remove(new RunName(subject, name));
         if (run == null) {
             return null;
         }

@@ -63,10 +63,12 @@ public final class PushService {
         }
         Capability capability = allowed(push, request);
         var steps = new ArrayList<CompletableFuture<?>>();
-        steps.add(parked.park(capability.getCertificate(), bytes, hashers));
+        steps.add(parked.park(capability.getCertificate(), push.getId(), bytes, hashers));
         Set<Integer> reached = ConcurrentHashMap.newKeySet();
         for (PushTarget target : push.getTargetsList()) {
-            steps.add(forward(target, bytes).thenRun(() -> reached.add(target.getNode())));
+            steps.add(
+                    forward(target, push.getId(), bytes)
+                            .thenRun(() -> reached.add(target.getNode())));
         }
         var _ =
                 CompletableFuture.allOf(steps.toArray(CompletableFuture<?>[]::new))
@@ -75,6 +77,7 @@ public final class PushService {
                                         request.reply(
                                                 PushReply.newBuilder()
                                                         .addAllReached(reached)
+                                                        .setById(!push.getId().isEmpty())
                                                         .setHeldUs(
                                                                 SectorFrame.microsSince(arrivedNs))
                                                         .build()));
@@ -105,8 +108,17 @@ public final class PushService {
         }
     }
 
+    private static boolean isParkedById(RpcReply reply) {
+        try {
+            return reply.decode(PushReply.parser()).getById();
+        } finally {
+            reply.release();
+        }
+    }
+
     /** Fails unless the target has parked the bytes in time. Progress does not extend that time. */
-    private CompletableFuture<Boolean> forward(PushTarget target, PayloadBuffer bytes) {
+    private CompletableFuture<Boolean> forward(
+            PushTarget target, ByteString id, PayloadBuffer bytes) {
         var done =
                 new CompletableFuture<Boolean>()
                         .orTimeout(MessageLimits.FORWARD_MS, TimeUnit.MILLISECONDS);
@@ -124,6 +136,7 @@ public final class PushService {
                                     var push =
                                             PushRequest.newBuilder()
                                                     .setCapability(target.getCapability())
+                                                    .setId(id)
                                                     .build();
                                     var call =
                                             client.call(
@@ -133,10 +146,11 @@ public final class PushService {
                                                     MessageLimits.FORWARD_MS);
                                     var _ = done.whenComplete((_, _) -> call.cancel(false));
                                     var _ =
-                                            call.thenAccept(RpcReply::release)
+                                            call.thenApply(PushService::isParkedById)
                                                     .whenComplete(
-                                                            (_, failure) -> {
-                                                                if (failure == null) {
+                                                            (byId, failure) -> {
+                                                                if (failure == null
+                                                                        && (byId || id.isEmpty())) {
                                                                     done.complete(true);
                                                                 } else {
                                                                     done.cancel(false);

@@ -41,7 +41,7 @@ final class PushedRequest extends ForwardingRequest {
     }
 
     /** Releases the payload, once. */
-    void release() {
+    private void release() {
         if (!answered.getAndSet(true)) {
             parked.onAnswered(peer().subject(), pushed);
         }

@@ -32,6 +32,7 @@ import org.keelfs.security.capability.CapabilityRights;
 import org.keelfs.security.capability.CapabilityVerdict;
 import org.keelfs.security.capability.CapabilityVerifier;
 import org.keelfs.wire.GarbledFrameException;
+import org.keelfs.wire.PushTags;
 import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.SectorAnswer;
 import org.keelfs.wire.proto.NodeProto.Capability;
@@ -49,6 +50,9 @@ import org.slf4j.LoggerFactory;
  */
 public final class SectorService {
     private static final Logger LOG = LoggerFactory.getLogger(SectorService.class);
+
+    private static final SectorBatchReply NO_BYTES =
+            SectorBatchReply.newBuilder().setNoBytes(true).build();
 
     /**
      * Reads up to this size run on the event loop. From the page cache they cost less than a change
@@ -105,24 +109,46 @@ public final class SectorService {
         return parked;
     }
 
-    /** Takes a frame, on its connection's event loop. */
-    public void onSectors(RpcRequest request) {
+    /**
+     * Takes a frame, on its connection's event loop.
+     *
+     * @param hashers checks the tags of pushed bytes
+     */
+    public void onSectors(RpcRequest request, Executor hashers) {
         var batch = request.decode(SectorBatchRequest.parser());
-        if (batch.getPushed().isEmpty()) {
+        if (batch.getPushed().isEmpty() && !batch.hasPushTag()) {
             onBatch(request, batch);
             return;
         }
-        PayloadBuffer pushed = parked.take(request.peer().subject(), batch.getPushed());
+        PayloadBuffer pushed =
+                parked.take(
+                        request.peer().subject(),
+                        batch.hasPushTag() ? batch.getPushTag().getId() : batch.getPushed());
         if (pushed == null) {
-            request.reply(SectorBatchReply.newBuilder().setNoBytes(true).build());
+            request.reply(NO_BYTES);
             return;
         }
         var joined = new PushedRequest(request, pushed, parked);
         try {
-            onBatch(joined, batch);
+            hashers.execute(() -> onPushed(joined, batch));
+        } catch (RejectedExecutionException e) {
+            joined.fail(RpcStatus.BUSY, "too many pushed writes wait for their check");
+        }
+    }
+
+    private void onPushed(PushedRequest request, SectorBatchRequest batch) {
+        try {
+            if (!batch.hasPushTag()
+                    || PushTags.matches(batch.getPushTag(), request.payload().bytes())) {
+                onBatch(request, batch);
+            } else {
+                request.reply(NO_BYTES);
+            }
+        } catch (RpcException e) {
+            request.fail(e.status(), String.valueOf(e.getMessage()));
         } catch (RuntimeException e) {
-            joined.release();
-            throw e;
+            limited.say(e.getClass(), "a pushed write failed: " + e);
+            request.fail(RpcStatus.FAILED, "a bug; the node's log says more");
         }
     }
 

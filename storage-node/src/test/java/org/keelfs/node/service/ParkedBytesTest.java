@@ -20,7 +20,12 @@ final class ParkedBytesTest {
             var parked = new ParkedBytes(50);
             PayloadBuffer bytes = pool.allocate(128 << 10);
             for (int i = 0; i < 2; i++) {
-                parked.park(ByteString.copyFromUtf8("client"), bytes, Runnable::run).join();
+                parked.park(
+                                ByteString.copyFromUtf8("client"),
+                                ByteString.EMPTY,
+                                bytes,
+                                Runnable::run)
+                        .join();
             }
             bytes.release();
             Awaitility.await().until(() -> parked.bytes() == 0 && pool.bytesInUse() == 0);
@@ -37,7 +42,7 @@ final class ParkedBytesTest {
             ByteString hash = PushHash.of(bytes.bytes());
             Runnable write =
                     () -> {
-                        parked.park(client, bytes, Runnable::run).join();
+                        parked.park(client, ByteString.EMPTY, bytes, Runnable::run).join();
                         assertNotNull(parked.take(client, hash));
                     };
             for (int i = 0; i < 63; i++) {
