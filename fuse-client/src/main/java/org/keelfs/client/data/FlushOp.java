@@ -25,6 +25,9 @@ final class FlushOp {
     /** Set once by the sender. */
     long deadlineNs;
 
+    /** Its part of {@link FilePages#window}. Set once by the sender. */
+    int permits;
+
     FlushOp(FilePages file, ChunkRun where, long from, int[] frames) {
         this.file = file;
         this.where = where;

@@ -1,6 +1,7 @@
 package org.keelfs.client.data;
 
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FsException;
 
@@ -20,6 +21,9 @@ final class FlushSchedule {
 
     /** A flush in the background is under way. */
     boolean inBackground;
+
+    /** Calls that wait for a flush of the file. Changed without the lock. */
+    final AtomicInteger waiters = new AtomicInteger();
 
     /** An early flush of the file is about to begin. */
     final AtomicBoolean queuedEarly = new AtomicBoolean();

@@ -287,9 +287,17 @@ final class Flusher {
     /** Flushes one file, for fsync and others. The caller throws the failure. */
     @Nullable FsException flush(FilePages file, long deadlineNs) {
         StoredEnd.Mark mark = mark(file);
-        FsException failure = flushAll(file, deadlineNs);
-        note(file, mark, failure);
-        return failure;
+        if (file.isDirty()) {
+            sender.onFlush(file);
+        }
+        file.schedule.waiters.incrementAndGet();
+        try {
+            FsException failure = flushAll(file, deadlineNs);
+            note(file, mark, failure);
+            return failure;
+        } finally {
+            file.schedule.waiters.decrementAndGet();
+        }
     }
 
     /**

@@ -39,6 +39,18 @@ final class RunSender {
     static final int WINDOW_SECTORS = 26 * RunSplitter.RUN_SECTORS_MAX;
 
     /**
+     * Runs of one file in flight. A small run costs a node far more than its bytes, and the fsync
+     * of another file waits behind all of them.
+     */
+    static final int WINDOW_RUNS = 1_024;
+
+    /** The same in the background, while programs wait for the flushes of other files. */
+    static final int YIELDING_RUNS = 32;
+
+    /** A program that has flushed a file will probably flush the next one within this time. */
+    private static final long YIELD_NS = 500_000_000;
+
+    /**
      * So few sectors are sent in one frame. With more, the nodes should work while the rest is
      * encrypted.
      */
@@ -48,6 +60,9 @@ final class RunSender {
     private final ChunkIo io;
     private final Semaphore room;
     private final DataStatistics statistics;
+    private volatile @Nullable LatestFlush latestFlush;
+
+    private record LatestFlush(InodeId inode, long atNs) {}
 
     record ChunkOf(InodeId inode, long index) {}
 
@@ -131,10 +146,26 @@ final class RunSender {
         return ChunkLookup.create(chunk.inode, chunk.index, parts.keys().newWrapped());
     }
 
+    /** A program begins to wait for the bytes of this file. */
+    void onFlush(FilePages file) {
+        latestFlush = new LatestFlush(file.inode, System.nanoTime());
+    }
+
+    /** The part of its file's window that a run takes. */
+    private int weight(FlushOp op) {
+        boolean yields =
+                latestFlush instanceof LatestFlush other
+                        && System.nanoTime() - other.atNs < YIELD_NS
+                        && !other.inode.equals(op.file.inode)
+                        && op.file.schedule.waiters.get() == 0;
+        return Math.max(op.count(), WINDOW_SECTORS / (yields ? YIELDING_RUNS : WINDOW_RUNS));
+    }
+
     private void acquire(FlushOp op) {
+        op.permits = weight(op);
         try {
             Deadlines.TimedWait window =
-                    (time, unit) -> op.file.window.tryAcquire(op.count(), time, unit);
+                    (time, unit) -> op.file.window.tryAcquire(op.permits, time, unit);
             if (!parts.deadlines().await(op.deadlineNs, window)) {
                 throw new FsException(Errno.EIO, "nodes take no more writes");
             }
@@ -242,7 +273,7 @@ final class RunSender {
     }
 
     private void finish(FlushOp op, int allocatedDelta, @Nullable FsException failure) {
-        op.file.window.release(op.count());
+        op.file.window.release(op.permits);
         end(op, failure, allocatedDelta);
     }
 
