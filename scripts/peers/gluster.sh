@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # GlusterFS with three replicas, shared by its three variants. Sourced, never run.
-# All of it talks in a network namespace of its own, which has only a loopback device. GlusterFS has fixed paths for
+# All of it talks in network namespaces of its own. GlusterFS has fixed paths for
 # its keys, sockets and logs. A mount namespace maps these paths into DIR.
 
 # shellcheck source=scripts/peers/lib.sh
@@ -60,7 +60,7 @@ VOL
     gluster_cli volume start bench >/dev/null
     for mount in "${@:2}"; do
         mkdir "$mount"
-        in_gluster glusterfs --volfile-server="$address" --volfile-id=bench --log-file="$dir/log/mount.log" "$mount"
+        at_mounts in_gluster glusterfs --volfile-server="$address" --volfile-id=bench --log-file="$dir/log/mount.log" "$mount"
         await mountpoint "$mount"
         await_mount "$mount"
     done

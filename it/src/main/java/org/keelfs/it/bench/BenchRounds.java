@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.SequencedMap;
 import java.util.concurrent.CompletionException;
 import java.util.stream.IntStream;
 
@@ -41,6 +42,38 @@ record BenchRounds(Map<String, Double> cold, Map<String, List<Double>> rates) {
             Collections.rotate(order, -1);
         }
         return new BenchRounds(cold, rates);
+    }
+
+    /**
+     * Measures lines that build on each other. Each round runs all of them in a new directory,
+     * without a warm-up. Prints its progress to standard error.
+     */
+    static SequencedMap<BenchLine, BenchRounds> measureInOrder(
+            List<BenchLine> lines, List<BenchTarget> targets, int rounds) throws IOException {
+        var all = new LinkedHashMap<BenchLine, BenchRounds>();
+        for (int i = 0; i < rounds; i++) {
+            var order = new ArrayList<BenchTarget>();
+            for (BenchTarget target : targets) {
+                order.add(BenchTarget.create(target.label(), target.here() + "," + target.there()));
+            }
+            Collections.rotate(order, -i);
+            for (BenchLine line : lines) {
+                Map<String, Double> round = round(line, order);
+                BenchRounds sofar =
+                        all.computeIfAbsent(
+                                line, _ -> new BenchRounds(round, new LinkedHashMap<>()));
+                var progress =
+                        new StringBuilder(
+                                "round %d of %d, %s:".formatted(i + 1, rounds, line.name()));
+                for (BenchTarget target : targets) {
+                    double rate = round.getOrDefault(target.label(), Double.NaN);
+                    sofar.rates.computeIfAbsent(target.label(), _ -> new ArrayList<>()).add(rate);
+                    progress.append(' ').append(DirectoryBench.figure(rate));
+                }
+                System.err.println(progress);
+            }
+        }
+        return all;
     }
 
     /** Runs the work at least once, unless the time is zero. */

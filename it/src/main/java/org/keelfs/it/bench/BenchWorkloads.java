@@ -6,26 +6,20 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Callable;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Executors;
 import java.util.stream.Stream;
 import org.keelfs.it.cluster.Shell;
 
 /**
- * The workloads of {@link DirectoryBench}. Each one makes the files that it needs. Needs fio and
- * sqlite3.
+ * The microbenchmarks of {@link DirectoryBench}. Each one makes the files that it needs. Needs fio.
  */
 final class BenchWorkloads {
     private static final Duration COMMAND_TIMEOUT = Duration.ofMinutes(5);
     private static final int SMALL_FILES = 2_000;
     private static final int SMALL_BYTES = 4096;
-    private static final int TRANSACTIONS_PER_SECOND = 100;
+
     private static final int THREADS = 4;
 
     /** This much of the big file fits into the cache of a mount. */
@@ -71,22 +65,12 @@ final class BenchWorkloads {
 
     private List<BenchLine> bigFileLines() {
         return List.of(
-                line(
-                        "write",
-                        "sequential write 1 MiB, final fsync",
-                        "MiB/s",
-                        t -> sequentialWrite(t.here())),
                 line("read", "sequential read 1 MiB, cold cache", "MiB/s", this::readElsewhere),
                 line(
                         "warm-read",
                         "sequential read 1 MiB, warm cache",
                         "MiB/s",
                         t -> cachedRead(t.here())),
-                line(
-                        "random-read",
-                        "random read 4 KiB, cold cache",
-                        "IOPS",
-                        this::randomReadElsewhere),
                 line(
                         "warm-random-read",
                         "random read 4 KiB, warm cache",
@@ -96,23 +80,11 @@ final class BenchWorkloads {
                         "warm-random-read-4",
                         "random read 4 KiB, warm, 4 jobs",
                         "IOPS",
-                        t -> randomRead(t.here(), THREADS)),
-                line(
-                        "synced-write",
-                        "random write 4 KiB + fdatasync",
-                        "IOPS",
-                        t -> syncedWrite(t.here()).path("iops").asDouble()),
-                line("sqlite", "sqlite, synchronous=full", "tx/s", t -> sqlite(t.here())));
+                        t -> randomRead(t.here(), THREADS)));
     }
 
     private List<BenchLine> smallFileLines() {
         return List.of(
-                line("create", "create 4 KiB files", "ops/s", t -> create(t.here())),
-                line(
-                        "create-4",
-                        "create 4 KiB files, 4 threads",
-                        "ops/s",
-                        t -> createAtOnce(t.here())),
                 line("stat", "stat, kernel caches dropped", "ops/s", t -> stat(t.here(), true)),
                 line("warm-stat", "stat, warm cache", "ops/s", t -> stat(t.here(), false)),
                 line("unlink", "unlink", "ops/s", t -> remove(t.here())));
@@ -120,10 +92,6 @@ final class BenchWorkloads {
 
     private List<BenchLine> sharedLines() {
         return List.of(
-                shared(
-                        "shared-read",
-                        "cross-mount read, new files",
-                        files -> files.prepareRead().run()),
                 new BenchLine(
                         "shared-late-read",
                         "cross-mount read, after 10 s",
@@ -132,7 +100,6 @@ final class BenchWorkloads {
                         t -> new SharedFiles(t).prepareRead()),
                 shared("shared-list", "cross-mount readdir + stat", SharedFiles::list),
                 shared("shared-overwrite", "cross-mount overwrite", SharedFiles::overwrite),
-                shared("shared-unlink", "cross-mount unlink", SharedFiles::remove),
                 line(
                         "fresh-file",
                         "cross-mount read, new 128 MiB file",
@@ -218,14 +185,6 @@ final class BenchWorkloads {
         return Math.min(sizeMib, CACHED_MIB);
     }
 
-    /** No cache has the bytes: fio reads each block once. */
-    private double randomReadElsewhere(BenchTarget target) throws IOException {
-        double _ = sequentialWrite(target.here());
-        dropCaches();
-        String options = "--rw=randread --bs=4k --direct=1 --runtime=" + seconds;
-        return fio(target.there(), sizeMib, options).at("/read/iops").asDouble();
-    }
-
     private double randomRead(Path d, int jobs) throws IOException {
         fillCache(d);
         dropCaches();
@@ -243,18 +202,6 @@ final class BenchWorkloads {
         ensureBigFile(d);
         String options = "--rw=randwrite --bs=4k --fdatasync=1 --time_based --runtime=" + seconds;
         return fio(d, sizeMib, options).path("write");
-    }
-
-    private double sqlite(Path d) throws IOException {
-        Files.deleteIfExists(d.resolve("db"));
-        int transactions = TRANSACTIONS_PER_SECOND * seconds;
-        var command =
-                new ArrayList<>(
-                        List.of("sqlite3", "db", "pragma synchronous=full; create table t(a);"));
-        command.addAll(Collections.nCopies(transactions, "insert into t values(1);"));
-        long start = System.nanoTime();
-        String _ = run(d, command);
-        return DirectoryBench.perSecond(transactions, start);
     }
 
     static void dropCaches() throws IOException {
@@ -275,34 +222,6 @@ final class BenchWorkloads {
             Files.write(directory.resolve("f" + made++), content);
         }
         return made;
-    }
-
-    private double create(Path d) throws IOException {
-        DirectoryBench.removeAll(d.resolve("small"));
-        Path small = Files.createDirectory(d.resolve("small"));
-        long start = System.nanoTime();
-        return DirectoryBench.perSecond(fill(small), start);
-    }
-
-    /** Each thread has a directory of its own. */
-    private double createAtOnce(Path d) throws IOException {
-        List<Callable<Integer>> threads = new ArrayList<>();
-        for (int i = 0; i < THREADS; i++) {
-            Path own = Files.createDirectories(d.resolve("threads").resolve("t" + i));
-            threads.add(() -> fill(own));
-        }
-        try (var pool = Executors.newFixedThreadPool(THREADS)) {
-            long start = System.nanoTime();
-            int made = 0;
-            for (var done : pool.invokeAll(threads)) {
-                made += done.get();
-            }
-            return DirectoryBench.perSecond(made, start);
-        } catch (InterruptedException | ExecutionException e) {
-            throw new IOException(e);
-        } finally {
-            DirectoryBench.removeAll(d.resolve("threads"));
-        }
     }
 
     private int ensureSmallFiles(Path directory) throws IOException {

@@ -51,9 +51,8 @@ public final class DirectoryBench {
         var workloads =
                 new BenchWorkloads(number.applyAsInt("--size-mib"), number.applyAsInt("--seconds"));
         var warmUp = Duration.ofSeconds(number.applyAsInt("--warm-up"));
-        String only = options.getOrDefault("--only", "");
-        Predicate<String> wanted =
-                name -> only.isEmpty() || List.of(only.split(",")).contains(name);
+        String only = options.getOrDefault("--only", "jobs");
+        Predicate<String> wanted = name -> List.of(only.split(",")).contains(name);
         List<BenchLine> lines =
                 workloads.lines().stream().filter(line -> wanted.test(line.name())).toList();
         // Leave out local directories: their long bars would make all others too small.
@@ -64,36 +63,49 @@ public final class DirectoryBench {
                                 .map(BenchTarget::label)
                                 .toList());
         List<String> labels = targets.stream().map(BenchTarget::label).toList();
-        if (!lines.isEmpty()) {
+        var jobs =
+                new BenchJobs(
+                        workloads.sizeMib(),
+                        workloads.seconds(),
+                        Files.createTempDirectory("jobs"));
+        int count = number.applyAsInt("--rounds");
+        var results =
+                BenchRounds.measureInOrder(
+                        jobs.lines(name -> wanted.test(name) || wanted.test("jobs")),
+                        targets,
+                        count);
+        for (BenchLine line : lines) {
+            System.err.println("measuring " + line.name());
+            results.put(line, BenchRounds.measure(line, targets, warmUp, count));
+        }
+        if (!results.isEmpty()) {
             System.out.println(head(labels));
         }
-        for (BenchLine line : lines) {
-            var rounds = BenchRounds.measure(line, targets, warmUp, number.applyAsInt("--rounds"));
-            System.out.println(row(line, labels, rounds));
-            chart.add(line.title() + ", " + line.unit(), rounds.medians());
-        }
+        results.forEach(
+                (line, rounds) -> {
+                    System.out.println(row(line, labels, rounds));
+                    chart.add(line.title() + ", " + line.unit(), rounds.medians());
+                });
         String picture = options.get("--picture");
         if (picture != null) {
             Files.writeString(Path.of(picture), chart.svg());
         }
         if (wanted.test("cpu")) {
-            // After all lines, the processes are warm.
+
             new CpuTimes(workloads)
-                    .print(
-                            targets.stream().filter(t -> t.pids().isPresent()).toList(),
-                            only.isEmpty() ? Duration.ZERO : warmUp);
+                    .print(targets.stream().filter(t -> t.pids().isPresent()).toList(), warmUp);
         }
     }
 
     private static String head(List<String> labels) {
-        var head = new StringBuilder(String.format("%-36s %-6s", "workload", "unit"));
+        var head = new StringBuilder(String.format("%-36s %-7s", "workload", "unit"));
         labels.forEach(label -> head.append(String.format(" %18s", label)));
         head.append(String.format(" %14s", labels.getFirst() + ", cold"));
         return head + (labels.contains(OLD) ? "  " + labels.getFirst() + "/" + OLD : "");
     }
 
     private static String row(BenchLine line, List<String> labels, BenchRounds rounds) {
-        var row = new StringBuilder(String.format("%-36s %-6s", line.title(), line.unit()));
+        var row = new StringBuilder(String.format("%-36s %-7s", line.title(), line.unit()));
         Collection<Double> medians = rounds.medians().values();
         double first = medians.iterator().next();
         for (double median : medians) {
@@ -108,8 +120,10 @@ public final class DirectoryBench {
         return row + (labels.contains(OLD) ? "  " + rounds.ratio(labels.getFirst(), OLD) : "");
     }
 
-    private static String figure(double rate) {
-        return Double.isNaN(rate) ? "wrong" : String.format(Locale.ROOT, "%.0f", rate);
+    static String figure(double rate) {
+        return Double.isNaN(rate)
+                ? "wrong"
+                : String.format(Locale.ROOT, rate < 10 ? "%.1f" : "%.0f", rate);
     }
 
     /** NaN when one round was wrong. */

@@ -143,13 +143,6 @@ final class SharedFiles {
         return right ? rate : Double.NaN;
     }
 
-    double remove() throws IOException {
-        make();
-        long start = System.nanoTime();
-        DirectoryBench.removeAll(there);
-        return rate(DIRECTORIES * FILES, start, !Files.exists(here));
-    }
-
     double append() throws IOException {
         Path log = newLog();
         double rate;

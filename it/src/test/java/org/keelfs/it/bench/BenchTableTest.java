@@ -105,7 +105,7 @@ class BenchTableTest {
             bench --metadata x           | --metadata takes a number
             bench --picture /none/a.svg  | cannot write the file
             bench --only cpu --peers     | do not apply to: cpu
-            bench --only write           | MiB of free space
+            bench --only save --loopback | MiB of free space
             scale --chunks 0             | --chunks takes a number
             scale --chunks 5 --files 1000| --chunks takes only
             scale --picture /none/a.svg  | cannot write the file
@@ -126,10 +126,13 @@ class BenchTableTest {
     @Test
     void anUnknownNameGetsOneLineWithAllNames() {
         String names =
-                new BenchWorkloads(1, 1)
-                        .lines().stream().map(BenchLine::name).collect(Collectors.joining(" "));
+                Stream.concat(
+                                new BenchJobs(1, 1, Path.of("")).lines(_ -> true).stream(),
+                                new BenchWorkloads(1, 1).lines().stream())
+                        .map(BenchLine::name)
+                        .collect(Collectors.joining(" "));
         assertRefused(
-                "no line 'nothing'; --only takes: " + names + " cpu bytes-alone threads",
+                "no line 'nothing'; --only takes: jobs " + names + " cpu bytes-alone threads",
                 "--only nothing");
     }
 
