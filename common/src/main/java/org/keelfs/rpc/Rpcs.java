@@ -184,7 +184,7 @@ public final class Rpcs {
 
     /** Client to metadata server. */
     public static final Rpc<LookupRequest, LookupReply> LOOKUP =
-            add(RpcMethod.LOOKUP, LookupRequest.class, LookupReply.class, ROUTINE);
+            add(RpcMethod.LOOKUP, LookupRequest.class, LookupReply.class);
 
     /** Client to metadata server. */
     public static final Rpc<GetInodeRequest, GetInodeReply> GET_INODE =

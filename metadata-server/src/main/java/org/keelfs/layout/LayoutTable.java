@@ -167,6 +167,34 @@ public final class LayoutTable<R extends ChunkRequest> {
         return request.pending.isEmpty() ? Next.ANSWER : Next.RECORD;
     }
 
+    /**
+     * The answer that may go with a grant of READ, in the task that grants it (R13). Changes
+     * nothing.
+     *
+     * @param request has one want, for reading
+     * @return null for a limited session, and unless the chunk is OPEN in an epoch of readers
+     */
+    public @Nullable ChunkAnswer withGrant(R request, Tables tables, long nowNs) {
+        ChunkWant want = request.wants.getFirst();
+        ChunkId id = tables.chunkAt(want.inode(), want.index());
+        ChunkRow row = id == null ? null : tables.chunk(id);
+        if (row == null
+                || !row.opened()
+                || row.lastWriter() != 0
+                || request.rights.isLimited()
+                || want.inode().isInSnapshot()
+                || leases.held(request.session, want.inode()).mode() != LeaseMode.READ
+                || held.contains(request.volume)
+                || waits(want, tables)) {
+            return null;
+        }
+        Invariant.check(
+                decide(request, tables, nowNs) == Next.ANSWER,
+                "a reader joins an epoch of readers");
+        ChunkAnswer answer = request.answers().getFirst();
+        return answer.refusal() == null ? answer : null;
+    }
+
     private boolean waits(ChunkWant want, Tables tables) {
         return closed.contains(positionOf(want))
                 || (!changing.isEmpty()

@@ -212,7 +212,7 @@ public final class TermServices {
                         context, nodes, healer, status, around.group(), waits, sessions, rate);
         var terms = terms(settings);
         var opens = new SessionService(context, sessions, terms, ends, leases, layouts, disk);
-        var reads = new ReadService(log, leases, neighbours, gate);
+        var reads = new ReadService(log, leases, neighbours, gate, layouts);
         var resumes = new ResumeService(context, gate, opens, leases, locks);
         var mounts =
                 new MountService(

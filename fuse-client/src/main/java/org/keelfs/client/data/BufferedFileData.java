@@ -223,12 +223,13 @@ public final class BufferedFileData implements FileData, AutoCloseable {
                         .toList();
         CompletableFuture<?> opened =
                 wants.isEmpty() ? CompletableFuture.completedFuture(null) : io.open(wants);
+        sizes.values().removeIf(size -> size == 0);
         return opened.exceptionally(_ -> null).thenCompose(_ -> fetchOpened(sizes));
     }
 
     private boolean isInMemory(InodeId inode, long size) {
         FilePages file = files.get(inode);
-        if (file == null || file.parked) {
+        if (file == null || file.parked || size == 0) {
             return false;
         }
         long end = RunSplitter.sectorEnd(size);

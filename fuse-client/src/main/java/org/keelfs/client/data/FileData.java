@@ -153,7 +153,8 @@ public interface FileData {
      * Reads whole files into memory before a program asks for them, all together. The caller uses
      * their leases until the end. Never waits.
      *
-     * @param sizes of the files, in bytes; each file has one chunk at most
+     * @param sizes of the files, in bytes; each file has one chunk at most. 0: only the layout of
+     *     its first chunk
      * @return completes at the end, also when files could not be read
      */
     CompletableFuture<?> fetchAhead(Map<InodeId, Long> sizes);

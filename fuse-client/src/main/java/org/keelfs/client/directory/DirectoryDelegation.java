@@ -97,6 +97,13 @@ public final class DirectoryDelegation {
         seen.computeIfAbsent(directory, _ -> new Seen()).lastChangeNs = System.nanoTime();
     }
 
+    /** Whether another mount keeps taking the directory after a few changes of this one. */
+    public synchronized boolean isWatched(InodeId directory) {
+        return seen.get(directory) instanceof Seen s
+                && s.shortTimeSlices > SHORT_TIME_SLICES_FREE
+                && System.nanoTime() - s.pauseEndNs < 0;
+    }
+
     private void beforeChange(Call call, InodeId directory) {
         if (!names.isEnabled()) {
             return;

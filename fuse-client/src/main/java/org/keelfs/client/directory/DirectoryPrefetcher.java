@@ -39,8 +39,11 @@ import org.keelfs.namespace.Modes;
  * decides; this class reports the misses and fetches the batches. Thread-safe.
  */
 public final class DirectoryPrefetcher {
-    /** Larger files are worth a round trip of their own. */
+    /** Larger files are worth a round trip of their own. Only their first layouts come ahead. */
     private static final long FILE_BYTES_MAX = 64 << 10;
+
+    /** Beside the bytes of a larger file, one more call does not count. */
+    private static final long LAYOUT_FILE_BYTES_MAX = 4 << 20;
 
     /** A prefetch lists a directory with attributes. */
     private static final int LISTS = Modes.READ | Modes.EXECUTE;
@@ -262,7 +265,8 @@ public final class DirectoryPrefetcher {
             LeaseUse use = known != null && isWanted(known) ? useLease(file.inode()) : null;
             if (known != null && use != null) {
                 uses.add(use);
-                sizes.put(file.inode(), known.attributes().size());
+                long size = known.attributes().size();
+                sizes.put(file.inode(), size <= FILE_BYTES_MAX ? size : 0);
             }
         }
         return data.fetchAhead(sizes).whenComplete((_, _) -> uses.forEach(LeaseUse::close));
@@ -272,7 +276,7 @@ public final class DirectoryPrefetcher {
         var attributes = file.attributes();
         return attributes.isRegular()
                 && attributes.size() > 0
-                && attributes.size() <= FILE_BYTES_MAX;
+                && attributes.size() <= LAYOUT_FILE_BYTES_MAX;
     }
 
     /**

@@ -43,6 +43,11 @@ public final class FileState implements AutoCloseable {
      */
     public volatile boolean wasShortened;
 
+    /**
+     * Whether the file is new in a directory that another mount uses too, until its first close(2).
+     */
+    public volatile boolean isExpectedElsewhere;
+
     private final FileStates states;
     private final Condition sent;
     private boolean sending;

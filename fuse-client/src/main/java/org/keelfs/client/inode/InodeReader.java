@@ -186,16 +186,16 @@ public final class InodeReader {
 
     /**
      * Nanoseconds for which the kernel may keep attributes under a lease. 0 with setuid or setgid:
-     * writes clear these bits here, and the kernel does not expect that. 0 also for a file that is
-     * being written: its blocks are known only when they are stored. 0 also without a name, for
-     * {@code LatestLookups}.
+     * writes clear these bits here, and the kernel does not expect that. 0 also for a file whose
+     * holes are being filled: its blocks are known only when they are stored. 0 also without a
+     * name, for {@code LatestLookups}.
      */
     public long validNs(Attributes attributes) {
         InodeId inode = attributes.inode();
         if (!attributes.isDirectory()) {
             boolean mayLoseBits = (attributes.mode() & SUID_SGID) != 0;
             boolean named = attributes.linkCount() > 0;
-            boolean mayKeep = named && !mayLoseBits && !isBeingWritten(inode);
+            boolean mayKeep = named && !mayLoseBits && !isBeingWritten(attributes);
             long validNs = mayKeep ? leases.kernelMayKeepNs(inode) : 0;
             return validNs > 0 && isNewest(attributes) ? validNs : 0;
         }
@@ -211,12 +211,29 @@ public final class InodeReader {
         return known != null && known.attributes().version() == attributes.version();
     }
 
-    private boolean isBeingWritten(InodeId inode) {
+    /**
+     * Whether the kernel must ask each time. It drops the attributes itself after each write that
+     * goes through its pages. A recall drops those pages anyway, so kept attributes cause no
+     * further invalidation (decision 0024).
+     */
+    private boolean isBeingWritten(Attributes file) {
+        InodeId inode = file.inode();
         FileState state = states.ifPresent(inode);
-        return state != null
-                && (state.handles.isOpenForWriting()
-                        || data.isDirty(inode)
-                        || data.unreportedSectors(inode) != 0);
+        if (state == null) {
+            return false;
+        }
+        if (state.handles.isOpenForWriting()) {
+            // A file without stored sectors shows one as soon as a page may be dirty.
+            if (!state.pages.mayExist()
+                    || state.pages.areWrittenPast()
+                    || file.allocatedSectors() <= 1) {
+                return true;
+            }
+            if (state.ownedOrNull() instanceof OwnedFile owned && !owned.hasHoles(0)) {
+                return false;
+            }
+        }
+        return data.isDirty(inode) || data.unreportedSectors(inode) != 0;
     }
 
     public Map<Name, byte[]> xattrs(Call call, InodeId inode) {
@@ -244,6 +261,7 @@ public final class InodeReader {
     }
 
     private CachedInode fetch(Call call, InodeId inode) {
+        leases.onWanted(inode);
         call.beforeWait();
         GetInodeReply reply = namespace.inode(inode, r -> learn(r.getLease(), () -> decode(r)));
         if (reply.getErrno() != 0) {

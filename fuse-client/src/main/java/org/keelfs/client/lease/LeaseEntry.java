@@ -1,5 +1,6 @@
 package org.keelfs.client.lease;
 
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
@@ -9,6 +10,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.RankedLock;
+import org.keelfs.client.lease.TimeSlices.Slice;
 import org.keelfs.lease.LeaseHolder;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
@@ -37,11 +39,8 @@ final class LeaseEntry implements AutoCloseable {
      */
     private static final long ANSWER_AFTER_FORGET_NS = 50_000_000;
 
-    /** A busy writer keeps a contended lease for this long after its recall. */
-    private static final long TIME_SLICE_NS = 20_000_000;
-
     /** A program in a loop comes back within this time. */
-    private static final long IDLE_NS = 300_000;
+    private static final long IDLE_NS = Slice.SHORTEST.idleNs();
 
     private final RankedLock lock = new RankedLock("lease", 3);
 
@@ -218,37 +217,42 @@ final class LeaseEntry implements AutoCloseable {
     /**
      * {@link LeaseHolder#onRecall}. A busy writer may go on for a moment, if the lease goes from
      * writer to writer: a move of the lease costs as much as a hundred small changes. Readers of
-     * other mounts do not wait for this.
+     * other mounts do not wait for this. A busy reader may go on too, if it has earned a slice: a
+     * busy writer would starve it.
+     *
+     * @param earned {@link TimeSlices#earned}
      */
-    boolean onRecall(long generation, LeaseMode keep) {
+    boolean onRecall(long generation, LeaseMode keep, @Nullable Slice earned) {
         boolean begins = holder.onRecall(generation, keep);
         if (begins
                 && keep == LeaseMode.NONE
-                && holder.mode() == LeaseMode.WRITE
-                && isContended()
-                && isBusy()) {
+                && (earned == null
+                        ? holder.mode() == LeaseMode.WRITE && isContended()
+                        : holder.mode() != LeaseMode.NONE)
+                && isBusy(Objects.requireNonNullElse(earned, Slice.SHORTEST))) {
             holder.beginLastTimeSlice();
         }
         return begins;
     }
 
-    private boolean isBusy() {
-        return !holder.isIdle() || busyUntilNs - System.nanoTime() > 0;
+    private boolean isBusy(Slice slice) {
+        return !holder.isIdle() || System.nanoTime() - busyUntilNs < slice.idleNs() - IDLE_NS;
     }
 
     /** Waits until the writer pauses, or its time slice is over. */
-    void awaitEndOfTimeSlice() {
+    void awaitEndOfTimeSlice(@Nullable Slice earned) {
+        Slice slice = Objects.requireNonNullElse(earned, Slice.SHORTEST);
         long beganNs = System.nanoTime();
         while (true) {
             try (LeaseEntry _ = lock()) {
                 if (!holder.isInLastTimeSlice()
-                        || !isBusy()
-                        || System.nanoTime() - beganNs >= TIME_SLICE_NS) {
+                        || !isBusy(slice)
+                        || System.nanoTime() - beganNs >= slice.lengthNs()) {
                     holder.endTimeSlice();
                     return;
                 }
             }
-            LockSupport.parkNanos(IDLE_NS);
+            LockSupport.parkNanos(Math.max(IDLE_NS, slice.idleNs() / 4));
         }
     }
 

@@ -43,6 +43,7 @@ public final class LeaseReturns {
     private final MetadataSession session;
     private final ReturnQueue queue;
     private final LeaseEntries entries;
+    private final TimeSlices slices;
     private final KernelCache kernel;
     private final RecallTarget target;
 
@@ -57,6 +58,7 @@ public final class LeaseReturns {
         this.session = session;
         this.queue = new ReturnQueue(session);
         this.entries = leases.entries;
+        this.slices = leases.slices;
         this.kernel = kernel;
         this.target = target;
     }
@@ -68,7 +70,8 @@ public final class LeaseReturns {
             InodeId inode = new InodeId(recall.getInode());
             try (LeaseEntry entry = entries.locked(inode)) {
                 LeaseMode keep = WireModes.fromWire(recall.getKeep());
-                if (entry.onRecall(recall.getGeneration(), keep)) {
+                if (entry.onRecall(
+                        recall.getGeneration(), keep, slices.earned(inode, System.nanoTime()))) {
                     leaving.put(inode, entry);
                 }
             }
@@ -132,7 +135,10 @@ public final class LeaseReturns {
         LeaseMode held = entry.holder.mode();
         long sessionId = session.id();
         int breaks = entry.breaks.get();
-        entry.awaitEndOfTimeSlice();
+        entry.awaitEndOfTimeSlice(slices.earned(inode, System.nanoTime()));
+        if (held != LeaseMode.NONE && !target.mayBeDirectory(inode)) {
+            slices.onReturning(inode, System.nanoTime());
+        }
         // A call may be opening the file for writing. READ must not stay in that case.
         if (!entry.awaitEndOfCalls()) {
             return;
@@ -217,6 +223,7 @@ public final class LeaseReturns {
     private boolean onReturned(
             InodeId inode, LeaseEntry entry, ReturnLeaseRequest request, ReturnLeaseReply reply) {
         LeaseGrant left = reply.getLease();
+        slices.onReturned(inode, System.nanoTime());
         if (!WireModes.fromWire(request.getKeep()).covers(WireModes.fromWire(left.getMode()))) {
             // The return was sent twice, and a grant in between was lost. The mount goes on with
             // the mode of its request, as the kernel still has those pages.

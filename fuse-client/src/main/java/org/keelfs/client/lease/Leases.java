@@ -35,6 +35,8 @@ public final class Leases {
     private static final long POLL_INTERVAL_NS = 20_000_000;
 
     final LeaseEntries entries = new LeaseEntries();
+    final TimeSlices slices = new TimeSlices();
+    private final LookupLayouts lookupLayouts = new LookupLayouts();
     private final MetadataSession session;
     private final Deadlines deadlines;
 
@@ -151,6 +153,31 @@ public final class Leases {
         }
     }
 
+    /** A program has to wait for this lease. Never waits. */
+    public void onWanted(InodeId inode) {
+        slices.onWanted(inode);
+    }
+
+    /** The layouts that came with grants. */
+    public LookupLayouts lookupLayouts() {
+        return lookupLayouts;
+    }
+
+    /**
+     * Tells later whether the mount still holds exactly this grant of READ, which it has just
+     * taken.
+     */
+    public BooleanSupplier watchGrant(LeaseGrant grant) {
+        var inode = new InodeId(grant.getInode());
+        BooleanSupplier held = watch(inode);
+        LeaseEntry entry = entries.get(inode);
+        return () ->
+                entry != null
+                        && held.getAsBoolean()
+                        && !entry.covers(LeaseMode.WRITE)
+                        && entry.generation() == grant.getGeneration();
+    }
+
     /** Whether the kernel should not cache handles that are opened now. */
     public boolean isContended(InodeId inode) {
         LeaseEntry entry = entries.get(inode);
@@ -172,6 +199,7 @@ public final class Leases {
             BooleanSupplier kernelIo,
             Consumer<AcquireLeaseReply> learn) {
         long deadlineNs = deadlines.next();
+        onWanted(inode);
         while (true) {
             LeaseEntry entry;
             try (LeaseEntry locked = entries.locked(inode)) {

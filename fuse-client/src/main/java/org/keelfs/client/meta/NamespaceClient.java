@@ -26,7 +26,8 @@ import org.keelfs.wire.proto.MetadataProto.StatfsRequest;
 public record NamespaceClient(
         MetadataSession session, Runnable settle, Consumer<InodeId> settleOne) {
 
-    public LookupReply lookup(InodeId parent, Name name, Consumer<LookupReply> onArrival) {
+    public LookupReply lookup(
+            InodeId parent, Name name, boolean withLayout, Consumer<LookupReply> onArrival) {
         settle.run();
         ByteString bytes = ByteString.copyFrom(name.bytes());
         return session.call(
@@ -36,6 +37,7 @@ public record NamespaceClient(
                                 .setSession(id)
                                 .setParent(parent.value())
                                 .setName(bytes)
+                                .setLayout(withLayout)
                                 .build(),
                 onArrival);
     }

@@ -1,6 +1,7 @@
 package org.keelfs.client.mount;
 
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import org.keelfs.base.TransferProgress;
 import org.keelfs.client.lease.Leases;
@@ -37,6 +38,14 @@ final class SessionLayouts implements LayoutSource {
 
     @Override
     public CompletableFuture<List<Layout>> layouts(List<LayoutWant> wants) {
+        List<Layout> known =
+                wants.stream()
+                        .map(want -> leases.lookupLayouts().take(want, System.nanoTime()))
+                        .filter(Objects::nonNull)
+                        .toList();
+        if (known.size() == wants.size()) {
+            return CompletableFuture.completedFuture(known);
+        }
         return session.callAsync(Rpcs.LAYOUT, id -> whenKnown(id, wants))
                 .thenApply(LayoutReply::getLayoutsList);
     }

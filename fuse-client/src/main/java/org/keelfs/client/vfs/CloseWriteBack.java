@@ -53,7 +53,8 @@ final class CloseWriteBack {
 
     /**
      * A writable handle is closed. A file that has lost its old contents begins its write-back, as
-     * on ext4 (auto_da_alloc in ext4(5)).
+     * on ext4 (auto_da_alloc in ext4(5)). So does a small file that another mount will probably
+     * look up: its layout then comes while that lookup is on its way.
      */
     void onClose(Call call, InodeId inode) {
         if (waits) {
@@ -72,6 +73,14 @@ final class CloseWriteBack {
             closesInRow.updateAndGet(count -> follows ? Math.min(count + 1, LOOP_CLOSES) : 1);
             due.add(inode);
             start();
+        } else if (parts.states().ifPresent(inode) instanceof FileState state
+                && state.isExpectedElsewhere
+                && parts.data().isDirty(inode)) {
+            state.isExpectedElsewhere = false;
+            blocking.execute(
+                    () -> {
+                        var _ = parts.data().flushTogether(List.of(inode));
+                    });
         }
     }
 

@@ -162,7 +162,12 @@ final class NamespaceOperations {
     private Attributes ask(InodeId parent, Name name) {
         CachedDirectory directory = cache.directory(parent);
         long ticket = directory.ticket();
-        LookupReply reply = namespace.lookup(parent, name, r -> learn(directory, ticket, name, r));
+        LookupReply reply =
+                namespace.lookup(
+                        parent,
+                        name,
+                        leases.lookupLayouts().areWanted(),
+                        r -> learn(directory, ticket, name, r));
         if (reply.getErrno() != 0) {
             throw new FsException(Errno.of(reply.getErrno()));
         }
@@ -191,6 +196,14 @@ final class NamespaceOperations {
                         reply.getPosition());
         leases.onGrant(reply.getParentLease(), () -> directory.learn(ticket, name, child));
         reader.learn(reply.getLease(), () -> fetched);
+        if (fetched.attributes().isRegular() && fetched.attributes().size() > 0) {
+            leases.lookupLayouts()
+                    .onLookup(
+                            child.inode(),
+                            reply.hasLayout() ? reply.getLayout() : null,
+                            leases.watchGrant(reply.getLease()),
+                            System.nanoTime());
+        }
     }
 
     private InodeId parentOf(Call call, InodeId directory) {
@@ -199,7 +212,7 @@ final class NamespaceOperations {
             return known;
         }
         call.beforeWait();
-        LookupReply reply = namespace.lookup(directory, DOT_DOT, _ -> {});
+        LookupReply reply = namespace.lookup(directory, DOT_DOT, false, _ -> {});
         if (reply.getErrno() != 0) {
             throw new FsException(Errno.of(reply.getErrno()));
         }
@@ -298,7 +311,10 @@ final class NamespaceOperations {
         Runnable learn =
                 () -> {
                     Attributes attributes = AttributesCodec.decode(result.getInode());
-                    reader.keep(result.getLease(), new CachedInode(attributes, xattrs, target));
+                    reader.keep(
+                            result.getLease(),
+                            new CachedInode(
+                                    attributes, result.getNoXattrs() ? Map.of() : xattrs, target));
                     if (attributes.isDirectory()) {
                         cache.learnNewDirectory(attributes.inode(), parent);
                     }
@@ -319,8 +335,15 @@ final class NamespaceOperations {
             Attributes attributes =
                     quotas.create(
                             call, parent, () -> create(call, parent, name, fileMode, 0, null, use));
-            return new Created(
-                    entry(parent, name, attributes), openNew(call, attributes.inode(), flags, use));
+            var created =
+                    new Created(
+                            entry(parent, name, attributes),
+                            openNew(call, attributes.inode(), flags, use));
+            if (delegation.isWatched(parent)
+                    && states.ifPresent(attributes.inode()) instanceof FileState state) {
+                state.isExpectedElsewhere = true;
+            }
+            return created;
         } catch (FsException e) {
             if (e.errno() == Errno.EEXIST && (flags & OpenFlags.EXCLUSIVE) == 0) {
                 return openExisting(call, parent, name, flags);

@@ -131,11 +131,11 @@ final class KernelInvalidationTest {
         try (LeaseEntry _ = entry.lock()) {
             entry.noteContended(LeaseGrant.newBuilder().setContended(true).build());
             assertNotNull(entry.tryUse(LeaseMode.WRITE, true));
-            assertTrue(entry.onRecall(1, LeaseMode.NONE));
+            assertTrue(entry.onRecall(1, LeaseMode.NONE, null));
             assertNotNull(entry.tryUse(LeaseMode.WRITE, true));
         }
         long beganNs = System.nanoTime();
-        entry.awaitEndOfTimeSlice();
+        entry.awaitEndOfTimeSlice(null);
         assertTrue(System.nanoTime() - beganNs >= 20_000_000);
         KernelInvalidation.run(kernel, new NothingKept(), FILE, entry, LeaseMode.NONE);
         assertEquals(0, kernel.rounds);

@@ -59,7 +59,7 @@ final class SimClient {
     /** Times that this client has given up all epochs in which it writes. */
     private long yields;
 
-    private record Granted(LeaseState lease, long version) {}
+    private record Granted(LeaseState lease, long version, @Nullable SimLayout layout) {}
 
     SimClient(int index, SimCluster cluster) {
         this.index = index;
@@ -494,7 +494,12 @@ final class SimClient {
                                         got ->
                                                 reply.accept(
                                                         new Granted(
-                                                                got, metadata.device().version()))),
+                                                                got,
+                                                                metadata.device().version(),
+                                                                cluster.options.layoutsWithGrants
+                                                                        ? metadata.layoutWithGrant(
+                                                                                asked)
+                                                                        : null))),
                 answer -> {
                     var granted = answer.lease;
                     acquiring = false;
@@ -505,6 +510,7 @@ final class SimClient {
                         mode = wanted;
                         grant = granted.generation();
                         opener.onEpoch(granted.since());
+                        opener.onGranted(answer.layout);
                         if (deviceMount != null) {
                             deviceMount.onGranted(answer.version);
                         }

@@ -265,6 +265,15 @@ final class SimMetadata implements SimLeases.Port {
         goOn(request);
     }
 
+    /** The layout that goes with a grant of READ, or null. */
+    @Nullable SimLayout layoutWithGrant(SessionId session) {
+        var want = new ChunkWant(file(), 0, false, new byte[0], 0, false, ChunkWant.Use.READ);
+        ChunkAnswer answer =
+                layouts.withGrant(
+                        new Asked(session, want, _ -> {}), tables, cluster.scheduler.nowNs());
+        return answer == null ? null : describe(answer);
+    }
+
     private void goOn(Asked request) {
         switch (layouts.decide(request, tables, cluster.scheduler.nowNs())) {
             case ANSWER -> answer(request, describe(request.answers().getFirst()));

@@ -25,6 +25,10 @@ final class SimOpener {
     private final SimClient client;
     private final SimCluster cluster;
     private @Nullable SimLayout layout;
+
+    /** Came with the present grant, and is not used yet. */
+    private @Nullable SimLayout granted;
+
     private @Nullable ChunkSession chunk;
     private boolean absent;
     private boolean opening;
@@ -85,6 +89,10 @@ final class SimOpener {
 
     void onEpoch(long epoch) {
         seenEpoch = Math.max(seenEpoch, epoch);
+    }
+
+    void onGranted(@Nullable SimLayout withGrant) {
+        granted = cluster.rules.layoutOfGrant(granted, withGrant);
     }
 
     /** The chunk's session is over; the next operation asks for the layout. */
@@ -157,6 +165,19 @@ final class SimOpener {
                         use);
         var session = client.session();
         long yieldsAsked = client.yields();
+        SimLayout ready = granted;
+        granted = null;
+        if (ready != null && use == Use.READ && index == 0 && !newEpoch) {
+            client.later(
+                    1,
+                    () -> {
+                        if (session.equals(client.session())) {
+                            onLayout(want, ready, yieldsAsked);
+                        }
+                    });
+            granted = cluster.rules.layoutOfGrant(ready, null);
+            return;
+        }
         client.<SimLayout>ask(
                 reply -> cluster.metadata.layout(session, want, reply),
                 answer ->

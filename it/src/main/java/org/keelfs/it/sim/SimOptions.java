@@ -101,6 +101,9 @@ public final class SimOptions {
     /** A valid lease replaces the probes of a read (R13). Without it all reads ask a majority. */
     public boolean leasedReads;
 
+    /** A grant of READ brings the layout of an OPEN chunk, as the answer to LOOKUP does (R13). */
+    public boolean layoutsWithGrants;
+
     /** Term of a lease, and how long a recalled holder that renews may take. */
     public int termNs = 60_000;
 
@@ -130,6 +133,7 @@ public final class SimOptions {
         var o = new SimOptions();
         o.spareNodes = 1;
         o.leasedReads = true;
+        o.layoutsWithGrants = seed % 2 == 0;
         o.replicas = random.nextInt(4) == 0 ? 5 : 3;
         o.clients = 2 + random.nextInt(2);
         o.sectors = 1 + random.nextInt(3);

@@ -99,6 +99,14 @@ public class SimRules {
         return held;
     }
 
+    /**
+     * The layout that a client keeps for its next read. An earlier one ends with its use or its
+     * grant.
+     */
+    public <L> @Nullable L layoutOfGrant(@Nullable L earlier, @Nullable L present) {
+        return present;
+    }
+
     public SealRound seal(SealPlan plan) {
         return new SealRound(plan);
     }

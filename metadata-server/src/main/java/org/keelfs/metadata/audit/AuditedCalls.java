@@ -30,6 +30,8 @@ import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.FsckRequest;
 import org.keelfs.wire.proto.MetadataProto.LayoutReply;
 import org.keelfs.wire.proto.MetadataProto.LayoutRequest;
+import org.keelfs.wire.proto.MetadataProto.LookupReply;
+import org.keelfs.wire.proto.MetadataProto.LookupRequest;
 import org.keelfs.wire.proto.MetadataProto.MountReport;
 import org.keelfs.wire.proto.MetadataProto.NodeReply;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
@@ -74,7 +76,12 @@ public final class AuditedCalls {
     /** Whether a request only asks, or goes on with a command that is on record. */
     private static boolean isQuiet(Message request) {
         return switch (request) {
-            case RenewRequest _, LayoutRequest _, OpenPackRequest _, CommitPackRequest _ -> true;
+            case RenewRequest _,
+                    LookupRequest _,
+                    LayoutRequest _,
+                    OpenPackRequest _,
+                    CommitPackRequest _ ->
+                    true;
             case VolumeRequest r -> !r.hasCreate();
             case FsckRequest r -> r.getRun() != 0;
             case DiffRequest r -> r.getAfter() != 0;
@@ -107,6 +114,7 @@ public final class AuditedCalls {
             request = (Message) decoded;
             switch (decoded) {
                 case LayoutRequest r -> findAsker(r.getSession());
+                case LookupRequest r when r.getLayout() -> findAsker(r.getSession());
                 case OpenPackRequest r -> findAsker(r.getSession());
                 case CommitPackRequest r -> findAsker(r.getSession());
                 case RenewRequest r -> onReport(r.getSession(), r.getReport());
@@ -130,6 +138,13 @@ public final class AuditedCalls {
         public void reply(MessageLite body, List<PayloadBuffer> payload) {
             if (request instanceof LayoutRequest wants && body instanceof LayoutReply layouts) {
                 executor.execute(() -> mounts.onLayouts(peer(), asker, wants, layouts));
+            } else if (request instanceof LookupRequest lookup
+                    && body instanceof LookupReply found
+                    && found.hasLayout()) {
+                executor.execute(
+                        () ->
+                                mounts.onLookupLayout(
+                                        peer(), asker, lookup.getSession(), found.getLayout()));
             } else if (request instanceof OpenPackRequest open
                     && body instanceof PackGrant grant
                     && grant.getErrno() == 0) {

@@ -68,6 +68,11 @@ final class MountEvents {
         }
     }
 
+    /** A layout has gone with the answer to a lookup. */
+    void onLookupLayout(RpcPeer peer, @Nullable Session asker, long session, Layout layout) {
+        onUse(peer, asker, new FileUse(session, layout.getInode(), "read"));
+    }
+
     /** The layout of a packed chunk has no capability. This call gives the bytes. */
     void onPackOpened(RpcPeer peer, @Nullable Session asker, OpenPackRequest request) {
         onUse(peer, asker, new FileUse(request.getSession(), request.getInode(), "read"));

@@ -8,6 +8,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.access.SessionPermissions;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
@@ -182,6 +183,20 @@ public final class Layouts {
         var work = new Work(asker, request.getWantsList());
         begin(work);
         return work.reply;
+    }
+
+    /**
+     * The layout of a file's first chunk, for the answer that grants READ. Null: {@link
+     * LayoutTable#withGrant} has none.
+     */
+    public @Nullable Layout withGrant(Asker asker, InodeId inode) {
+        var want = LayoutWant.newBuilder().setInode(inode.value()).build();
+        var work = new Work(asker, List.of(want));
+        ChunkAnswer answer =
+                leases.isReclaiming(asker.session())
+                        ? null
+                        : log.read(tables -> table.withGrant(work, tables, clock.nanoTime()));
+        return answer == null ? null : layout(work, want, answer);
     }
 
     private void begin(Work work) {

@@ -13,6 +13,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.lease.LeaseNeed;
 import org.keelfs.lease.LeaseState;
+import org.keelfs.metadata.layout.Layouts;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.lease.Neighbours;
 import org.keelfs.metadata.log.CallAnswers;
@@ -37,6 +38,7 @@ import org.keelfs.wire.proto.MetadataProto.AcquireLeasesRequest;
 import org.keelfs.wire.proto.MetadataProto.DirectoryEntry;
 import org.keelfs.wire.proto.MetadataProto.GetInodeReply;
 import org.keelfs.wire.proto.MetadataProto.GetInodeRequest;
+import org.keelfs.wire.proto.MetadataProto.Layout;
 import org.keelfs.wire.proto.MetadataProto.LeaseGrant;
 import org.keelfs.wire.proto.MetadataProto.LookupReply;
 import org.keelfs.wire.proto.MetadataProto.LookupRequest;
@@ -60,9 +62,15 @@ public final class ReadService {
     private final LeaseDriver leases;
     private final Neighbours neighbours;
     private final SessionGate gate;
+    private final Layouts layouts;
 
     public ReadService(
-            MetadataLog log, LeaseDriver leases, Neighbours neighbours, SessionGate gate) {
+            MetadataLog log,
+            LeaseDriver leases,
+            Neighbours neighbours,
+            SessionGate gate,
+            Layouts layouts) {
+        this.layouts = layouts;
         this.gate = gate;
         this.neighbours = neighbours;
         this.log = log;
@@ -231,8 +239,16 @@ public final class ReadService {
     private LookupReply lookupReply(
             Session session, LookupRequest request, Shown found, LeaseState lease) {
         EntryRow entry = entry(request);
-        return LookupReply.newBuilder()
-                .setPosition(entry == null ? 0 : entry.position())
+        var reply = LookupReply.newBuilder();
+        var asker =
+                new Layouts.Asker(
+                        session.id(), session.volume(), session.subject(), session.rights());
+        if (request.getLayout()
+                && found.row().attributes().isRegular()
+                && layouts.withGrant(asker, lease.inode()) instanceof Layout layout) {
+            reply.setLayout(layout);
+        }
+        return reply.setPosition(entry == null ? 0 : entry.position())
                 .setInode(AttributesCodec.encode(found.row().attributes()))
                 .setLease(grant(lease, found))
                 .setParentLease(

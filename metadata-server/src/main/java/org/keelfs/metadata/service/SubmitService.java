@@ -504,7 +504,12 @@ public final class SubmitService {
                 made
                         ? leases.grantMade(session, id)
                         : leases.tryGrant(session, id, LeaseMode.WRITE);
-        return lease == null ? result : result.toBuilder().setLease(Wire.encode(lease)).build();
+        return lease == null
+                ? result
+                : result.toBuilder()
+                        .setLease(Wire.encode(lease))
+                        .setNoXattrs(row != null && log.read(tables -> tables.xattrs(id)).isEmpty())
+                        .build();
     }
 
     private void end(Batch batch) {

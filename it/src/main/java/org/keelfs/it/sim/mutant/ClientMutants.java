@@ -243,4 +243,12 @@ final class ClientMutants {
             return () -> true;
         }
     }
+
+    /** Uses the layout of an earlier grant. */
+    static final class KeepsLayout extends SimRules {
+        @Override
+        public <L> @Nullable L layoutOfGrant(@Nullable L earlier, @Nullable L present) {
+            return earlier == null ? present : earlier;
+        }
+    }
 }

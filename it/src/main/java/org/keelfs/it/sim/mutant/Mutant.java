@@ -113,6 +113,7 @@ public enum Mutant {
     READS_FROM_A_REPLICA_THAT_MISSED(
             () -> new ClientMutants.WithSession(ClientMutants.ReadsFromAny::new), Mutant::alone),
     READS_ONE_REPLICA_WITHOUT_A_LEASE(ClientMutants.IgnoresLease::new, Mutant::partitions),
+    LAYOUT_OUTLIVES_ITS_GRANT(ClientMutants.KeepsLayout::new, Mutant::grantedLayouts),
     SET_COMMITTED_BEFORE_INSTALL(ServerMutants.CommitsBeforeInstall::new, Mutant::setChanges),
     REPLICA_LEFT_BEHIND(ServerMutants.HealsMajority::new, Mutant::losses),
     PULL_OVERWRITES_A_NEWER_VALUE(NodeMutants.PullOverwrites::new, Mutant::pullsAlone),
@@ -351,6 +352,11 @@ public enum Mutant {
         o.writePercent = 30;
         o.operationsPerClient = 25;
         o.faultSteps = 20;
+    }
+
+    private static void grantedLayouts(SimOptions o) {
+        partitions(o);
+        o.layoutsWithGrants = true;
     }
 
     private static void setChanges(SimOptions o) {

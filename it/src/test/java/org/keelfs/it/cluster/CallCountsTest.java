@@ -1,0 +1,174 @@
+package org.keelfs.it.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Pins the FUSE requests and RPCs of common jobs, as {@code keelfs trace} shows them. */
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Timeout(value = 240, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag(Tags.ALONE)
+final class CallCountsTest {
+    private static final int TIMES = 200;
+
+    /** For each time: the first files of a run, renewals, and replicas that answer late. */
+    private static final double OTHERS = 0.4;
+
+    @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
+    static Path directory;
+
+    @AutoClose private Cluster cluster;
+
+    @BeforeAll
+    void start() {
+        cluster = Cluster.builder().mounts(2).start(directory.resolve("run"));
+    }
+
+    private String run(String script) {
+        return cluster.shell(
+                        "set -e; A='%s' B='%s' T='%s' K='%s/scripts/keelfs'; %s"
+                                .formatted(
+                                        cluster.mount(1),
+                                        cluster.mount(2),
+                                        directory,
+                                        System.getProperty("keelfs.root"),
+                                        script),
+                        Duration.ofMinutes(2))
+                .orThrow();
+    }
+
+    /**
+     * Runs Perl with $_ from 1 to {@link #TIMES}. Returns the calls for each time, by names such as
+     * "B rpc LOOKUP".
+     */
+    private Map<String, Double> trace(String mounts, String perl) {
+        String sums =
+                run(
+                        """
+                        trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
+                        for m in %s; do
+                            : >$T/said; $K trace ${!m} --summary >$T/$m 2>$T/said &
+                            until grep -q tracing $T/said; do kill -0 $!; sleep 0.1; done
+                        done
+                        perl -MIO::Handle -e '($A, $B) = @ARGV;
+                            sub put { open(my $f, ">:unix", $_[0]) or die; syswrite($f, "x" x 3000); $f->sync if $_[1] }
+                            sub get { open(my $f, "<:unix", $_[0]) or die; sysread($f, my $x, 3000) == 3000 or die }
+                            for (1..%d) { %s }' $A $B
+                        kill $(jobs -p); wait
+                        for m in %1$s; do awk -v m=$m '/^(fuse|rpc)/ { print m, $1, $2 "=" $3 }' $T/$m; done
+                        """
+                                .formatted(mounts, TIMES, perl));
+        var calls = new TreeMap<String, Double>();
+        sums.lines()
+                .map(line -> line.split("=", 2))
+                .forEach(sum -> calls.put(sum[0], Double.parseDouble(sum[1]) / TIMES));
+        return calls;
+    }
+
+    /**
+     * @param expected each call of one time, as often as it may occur; no other call may
+     */
+    private static void assertAtMost(Map<String, Double> calls, String layer, String expected) {
+        assertTrue(
+                expected.isEmpty()
+                        || calls.keySet().stream().anyMatch(call -> call.startsWith(layer)),
+                calls.toString());
+        calls.forEach(
+                (call, count) -> {
+                    long allowed =
+                            Stream.of(expected.split(" "))
+                                    .filter(name -> call.equals(layer + " " + name))
+                                    .count();
+                    assertTrue(
+                            !call.startsWith(layer) || count <= allowed + OTHERS,
+                            call + " in " + calls);
+                });
+    }
+
+    @Test
+    void aHandOff() {
+        run("mkdir queue");
+        var calls = trace("A B", "put(qq($A/queue/$_)); get(qq($B/queue/$_))");
+        assertAtMost(calls, "A fuse", "LOOKUP GETATTR CREATE WRITE FLUSH RELEASE");
+        assertAtMost(calls, "A rpc", "SUBMIT LAYOUT SECTORS SECTORS SECTORS SUBMIT RETURN_LEASE");
+        assertAtMost(calls, "B fuse", "GETATTR LOOKUP OPEN READ FLUSH RELEASE");
+        // A replica that answers too late for the hand-over costs a seal.
+        calls.merge("B rpc SECTORS", -6 * calls.getOrDefault("B rpc SEALED", 0.0), Double::sum);
+        assertAtMost(calls, "B rpc", "RETURN_LEASE GET_INODE LOOKUP SECTORS");
+    }
+
+    /** So the layout is not among the calls for which the reader waits. No recall comes here. */
+    @Test
+    void aNewFileInAWatchedDirectoryIsStoredAtItsClose() {
+        run("mkdir watched");
+        var calls = trace("A", "put(qq($A/watched/$_)); stat(qq($B/watched/none))");
+        assertTrue(calls.getOrDefault("A rpc LAYOUT", 0.0) > 1 - OTHERS, calls.toString());
+    }
+
+    @Test
+    void aColdReadOfScatteredFiles() {
+        run(
+                "mkdir -p cold/{1..200}; for d in cold/*; do printf %3000s >$d/f; done; sync cold/*/f; stat $B/cold/*");
+        var calls = trace("B", "get(qq($B/cold/$_/f))");
+        assertAtMost(calls, "B fuse", "LOOKUP LOOKUP GETATTR OPEN READ FLUSH RELEASE");
+        assertAtMost(calls, "B rpc", "LOOKUP SECTORS");
+        Cluster.await(
+                Duration.ofMinutes(1),
+                "each read in the audit log",
+                () ->
+                        cluster.admin("audit", "show", "--path", "/cold")
+                                        .output()
+                                        .lines()
+                                        .filter(line -> line.contains(" read "))
+                                        .count()
+                                >= TIMES);
+    }
+
+    @Test
+    void aColdReadOfListedFilesThatAreTooLargeToPrefetch() {
+        run(
+                "mkdir set; for f in set/{0..199}; do printf %110000s >$f; done; sync set/*; ls -l $B/set");
+        var calls = trace("B", "get(qq($B/set/) . $_ * 77 % 200)");
+        assertAtMost(calls, "B rpc", "SECTORS SECTORS");
+    }
+
+    @Test
+    void aCachedReadOfAFileThatIsOpenForWriting() {
+        run("head -c 1M /dev/urandom >database; sync database");
+        var calls =
+                trace(
+                        "A",
+                        "open(F, q(+<:unix), qq($A/database)) if $_ == 1; sysread(F, $x, 4096) == 4096 or die");
+        assertEquals(1.0 / TIMES, calls.get("A fuse OPEN"));
+        assertAtMost(calls, "A", "");
+    }
+
+    @Test
+    void aNewFileWithFsync() {
+        run("mkdir synced");
+        var calls = trace("A", "put(qq($A/synced/$_), 1)");
+        assertAtMost(calls, "A fuse", "LOOKUP GETATTR CREATE WRITE FSYNC FLUSH RELEASE");
+        assertAtMost(calls, "A rpc", "SECTORS SECTORS SECTORS SUBMIT");
+    }
+
+    @Test
+    void anotherUserCannotTrace() {
+        assertEquals(
+                "1\n",
+                run(
+                        "set +o pipefail; LC_ALL=C setpriv --reuid 1234 getfattr -n system.keelfs.trace.0 . 2>&1 | grep -c 'trace.0: Permission denied'"));
+    }
+}
