@@ -150,7 +150,7 @@ public final class RunningNode implements AutoCloseable {
             open.push(transport);
             this.mover = mover(store, index, scrubber, onFatal, transport);
             LeaderFinder server = metadataServer();
-            this.hashers = worker("push-hasher", Math.clamp(cores / 4, 1, 4), WAITING_PUSHES_MAX);
+            this.hashers = worker("push-hasher", Math.clamp(cores / 4, 2, 4), WAITING_PUSHES_MAX);
             this.pushes = pushes(verifier, clock, server);
             this.listener =
                     transport.listen(

@@ -31,11 +31,14 @@ public record SystemCall(String registers) {
     /** rename, renameat and renameat2. */
     private static final Set<Integer> RENAMES = IS_X86 ? Set.of(82, 264, 316) : Set.of(38, 276);
 
-    /** The families of stat, access, readlink and chdir. */
+    /**
+     * The families of stat, access, readlink and chdir; inotify_add_watch, fanotify_mark, connect
+     * and name_to_handle_at.
+     */
     private static final Set<Integer> LOOKS =
             IS_X86
-                    ? Set.of(4, 5, 6, 262, 332, 21, 269, 439, 89, 267, 80, 81)
-                    : Set.of(79, 80, 291, 48, 439, 78, 49, 50);
+                    ? Set.of(4, 5, 6, 262, 332, 21, 269, 439, 89, 267, 80, 81, 254, 301, 42, 303)
+                    : Set.of(79, 80, 291, 48, 439, 78, 49, 50, 27, 263, 203, 264);
 
     /** getdents, fchmod, fchown, the xattr calls on a descriptor, ioctl and bind. */
     private static final Set<Integer> UNREPEATED =

@@ -321,6 +321,7 @@ final class FilePages {
             dirtyBlocks.put(block.number, block);
         }
         block.dirty |= bit;
+        schedule.dirtySectors++;
         schedule.backlogBlocks += block.dirty == -1L ? 1 : 0;
         if (block.dirty == -1L && block.flushing == 0) {
             schedule.fullBlocks++;
@@ -417,6 +418,7 @@ final class FilePages {
                 block.shared &= ~bit;
                 if (stored) {
                     schedule.backlogBlocks -= block.dirty == -1L ? 1 : 0;
+                    schedule.dirtySectors -= Long.bitCount(block.dirty & bit);
                     block.dirty &= ~bit;
                     block.unplaced &= ~bit;
                     cleaned++;
@@ -427,6 +429,9 @@ final class FilePages {
             }
         }
         flushes.remove(op);
+        if (stored) {
+            schedule.storedNs = System.nanoTime();
+        }
         return cleaned;
     }
 
@@ -459,6 +464,7 @@ final class FilePages {
             }
         }
         schedule.backlogBlocks -= block.dirty == -1L && mask != 0 ? 1 : 0;
+        schedule.dirtySectors -= Long.bitCount(block.dirty & mask);
         block.forget(mask);
         settle(block);
         return cleaned;

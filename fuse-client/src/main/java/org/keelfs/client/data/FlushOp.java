@@ -28,6 +28,9 @@ final class FlushOp {
     /** Its part of {@link FilePages#window}. Set once by the sender. */
     int permits;
 
+    /** It leaves in one frame with other runs, so all of them must fit into the window. */
+    boolean isHeldBack;
+
     FlushOp(FilePages file, ChunkRun where, long from, int[] frames) {
         this.file = file;
         this.where = where;

@@ -16,6 +16,12 @@ final class FlushSchedule {
     /** Completely dirty blocks, in flight or not. */
     int backlogBlocks;
 
+    /** Dirty sectors, in flight or not. */
+    int dirtySectors;
+
+    /** When a run was last stored. Read without the lock. */
+    volatile long storedNs = System.nanoTime();
+
     /** Runs in flight that keep the nodes of the last full run busy. Set without the lock. */
     volatile int windowRuns;
 
@@ -33,4 +39,9 @@ final class FlushSchedule {
 
     /** Time of the next attempt in the background. */
     long retryAtNs;
+
+    /** Dirty sectors outside of completely dirty blocks. */
+    int scatteredSectors() {
+        return dirtySectors - backlogBlocks * PageBlock.SECTORS;
+    }
 }

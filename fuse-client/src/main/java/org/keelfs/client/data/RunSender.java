@@ -50,6 +50,9 @@ final class RunSender {
     /** A program that has flushed a file will probably flush the next one within this time. */
     private static final long YIELD_NS = 500_000_000;
 
+    /** An older run yields no more: its bytes have to become durable too. */
+    private static final long YIELDING_AGE_MAX_NS = 2_000_000_000L;
+
     /**
      * So few sectors are sent in one frame. With more, the nodes should work while the rest is
      * encrypted.
@@ -80,6 +83,7 @@ final class RunSender {
                 ops.size() > 1
                         && ops.stream().mapToLong(FlushOp::count).sum() <= TOGETHER_SECTORS_MAX;
         if (few && chunks.values().stream().allMatch(CompletableFuture::isDone)) {
+            ops.forEach(op -> op.isHeldBack = true);
             io.together(() -> send(ops, chunks, deadlineNs));
         } else {
             send(ops, chunks, deadlineNs);
@@ -154,7 +158,9 @@ final class RunSender {
     /** The part of its file's window that a run takes. */
     private int weight(FlushOp op) {
         boolean yields =
-                latestFlush instanceof LatestFlush other
+                !op.isHeldBack
+                        && System.nanoTime() - op.sinceNs < YIELDING_AGE_MAX_NS
+                        && latestFlush instanceof LatestFlush other
                         && System.nanoTime() - other.atNs < YIELD_NS
                         && !other.inode.equals(op.file.inode)
                         && op.file.schedule.waiters.get() == 0;

@@ -33,6 +33,12 @@ final class WriteBuffer {
     private static final int BACKLOG_SPARE_RUNS = 4;
 
     /**
+     * The backlog of a writer at random: 16 MiB, which drain in about a second on a small host.
+     * Each sector is a run of its own. The write-back begins at half of it.
+     */
+    static final int SCATTERED_SECTORS_MAX = 4_096;
+
+    /**
      * After this time the nodes of a run are silent or far. Writers then get the whole buffer,
      * within {@link DirtyLimit}.
      */
@@ -129,8 +135,8 @@ final class WriteBuffer {
     }
 
     /**
-     * Waits until the backlog of a streaming writer is short. Returns false if it would have to
-     * wait, and may not.
+     * Waits until the backlog of a writer is short. Returns false if it would have to wait, and may
+     * not.
      */
     private static boolean passBacklog(FilePages file, boolean mayWait) {
         long untilNs = System.nanoTime() + BACKLOG_WAIT_NS;
@@ -138,7 +144,13 @@ final class WriteBuffer {
                 oldest != null;
                 oldest = oldestOfBacklog(file)) {
             long nowNs = System.nanoTime();
-            long leftNs = Math.min(untilNs - nowNs, oldest.sinceNs + BACKLOG_WAIT_NS - nowNs);
+            // Small runs are taken in thousands, so their age does not show whether the nodes
+            // answer.
+            long stillNs =
+                    oldest.count() < PageBlock.SECTORS
+                            ? Math.min(nowNs - oldest.sinceNs, nowNs - file.schedule.storedNs)
+                            : nowNs - oldest.sinceNs;
+            long leftNs = Math.min(untilNs - nowNs, BACKLOG_WAIT_NS - stillNs);
             if (leftNs <= 0) {
                 break;
             }
@@ -185,7 +197,8 @@ final class WriteBuffer {
             int runsMax = Math.max(BACKLOG_RUNS_MIN, file.schedule.windowRuns + BACKLOG_SPARE_RUNS);
             boolean isLong =
                     file.schedule.backlogBlocks * PageBlock.SECTORS
-                            >= runsMax * RunSplitter.RUN_SECTORS_MAX;
+                                    >= runsMax * RunSplitter.RUN_SECTORS_MAX
+                            || file.schedule.scatteredSectors() >= SCATTERED_SECTORS_MAX;
             return isLong && !file.flushes.isEmpty() ? file.flushes.iterator().next() : null;
         }
     }
@@ -301,7 +314,9 @@ final class WriteBuffer {
         if (file.schedule.fullBlocks >= Flusher.EARLY_BLOCKS) {
             flusher.onFullBlocks(file);
         }
-        if (room.availablePermits() < roomMax / 2) {
+        if (room.availablePermits() < roomMax / 2
+                || (!file.schedule.inBackground
+                        && file.schedule.scatteredSectors() >= SCATTERED_SECTORS_MAX / 2)) {
             flusher.onPressure();
         }
     }

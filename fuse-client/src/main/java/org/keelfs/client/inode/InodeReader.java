@@ -226,6 +226,7 @@ public final class InodeReader {
             // A file without stored sectors shows one as soon as a page may be dirty.
             if (!state.pages.mayExist()
                     || state.pages.areWrittenPast()
+                    || state.pages.wereWrittenBack
                     || file.allocatedSectors() <= 1) {
                 return true;
             }

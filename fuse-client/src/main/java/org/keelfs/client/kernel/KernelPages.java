@@ -38,6 +38,12 @@ public final class KernelPages {
     private volatile boolean mapped;
 
     /**
+     * Whether the kernel has written a mapped page back since the file was opened. It then keeps no
+     * attributes: an older answer to GETATTR could overtake the end of a write-back.
+     */
+    public volatile boolean wereWrittenBack;
+
+    /**
      * Invalidations that have yet to drop the pages of a broken lease. Stores into these pages are
      * discarded.
      */
@@ -51,6 +57,9 @@ public final class KernelPages {
     public void onRelease(boolean writable, boolean cached, boolean othersAreOpen) {
         count(writable, cached, -1);
         mapped &= othersAreOpen;
+        if (!othersAreOpen) {
+            wereWrittenBack = false;
+        }
     }
 
     private synchronized void count(boolean writable, boolean cached, int handles) {

@@ -30,6 +30,11 @@ public final class LatestLookups {
         slot(call).set(inode.value());
     }
 
+    /** The caller's last lookup has found nothing. */
+    public void onFailed(Call call) {
+        slot(call).set(0);
+    }
+
     /** Whether the caller's last lookup has found this inode. */
     boolean isLatest(Call call, InodeId inode) {
         long last = slot(call).get();

@@ -216,18 +216,18 @@ final class LeaseEntry implements AutoCloseable {
 
     /**
      * {@link LeaseHolder#onRecall}. A busy writer may go on for a moment, if the lease goes from
-     * writer to writer: a move of the lease costs as much as a hundred small changes. Readers of
-     * other mounts do not wait for this. A busy reader may go on too, if it has earned a slice: a
-     * busy writer would starve it.
+     * writer to writer: a move of the lease costs as much as a hundred small changes. Between a
+     * reader and a writer, only an earned slice counts.
      *
      * @param earned {@link TimeSlices#earned}
      */
     boolean onRecall(long generation, LeaseMode keep, @Nullable Slice earned) {
         boolean begins = holder.onRecall(generation, keep);
         if (begins
-                && keep == LeaseMode.NONE
                 && (earned == null
-                        ? holder.mode() == LeaseMode.WRITE && isContended()
+                        ? keep == LeaseMode.NONE
+                                && holder.mode() == LeaseMode.WRITE
+                                && isContended()
                         : holder.mode() != LeaseMode.NONE)
                 && isBusy(Objects.requireNonNullElse(earned, Slice.SHORTEST))) {
             holder.beginLastTimeSlice();

@@ -71,7 +71,9 @@ public final class LeaseReturns {
             try (LeaseEntry entry = entries.locked(inode)) {
                 LeaseMode keep = WireModes.fromWire(recall.getKeep());
                 if (entry.onRecall(
-                        recall.getGeneration(), keep, slices.earned(inode, System.nanoTime()))) {
+                        recall.getGeneration(),
+                        keep,
+                        slices.earned(inode, keep, System.nanoTime()))) {
                     leaving.put(inode, entry);
                 }
             }
@@ -135,7 +137,7 @@ public final class LeaseReturns {
         LeaseMode held = entry.holder.mode();
         long sessionId = session.id();
         int breaks = entry.breaks.get();
-        entry.awaitEndOfTimeSlice(slices.earned(inode, System.nanoTime()));
+        entry.awaitEndOfTimeSlice(slices.earned(inode, entry.holder.keep(), System.nanoTime()));
         if (held != LeaseMode.NONE && !target.mayBeDirectory(inode)) {
             slices.onReturning(inode, System.nanoTime());
         }

@@ -218,7 +218,15 @@ public final class Leases {
                 }
                 entry.acquiring = true;
             }
-            LeaseUse use = acquire(inode, entry, needed, deadlineNs, learn);
+            long askedNs = System.nanoTime();
+            LeaseUse use =
+                    acquire(
+                            inode,
+                            entry,
+                            needed,
+                            deadlineNs,
+                            learn.andThen(
+                                    _ -> slices.onAcquired(inode, System.nanoTime() - askedNs)));
             if (use != null) {
                 return use;
             }

@@ -3,6 +3,7 @@ package org.keelfs.client.lease;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.BoundedMap;
+import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
 
 /**
@@ -43,6 +44,7 @@ final class TimeSlices {
         final long beganNs;
         long tookNs;
         boolean wanted;
+        long waitedNs;
 
         Move(long beganNs) {
             this.beganNs = beganNs;
@@ -70,14 +72,32 @@ final class TimeSlices {
         }
     }
 
-    /** The slice that the last move has earned, or null. */
-    synchronized @Nullable Slice earned(InodeId inode, long nowNs) {
+    /** The lease is back, so long after the mount had asked for it. */
+    synchronized void onAcquired(InodeId inode, long waitedNs) {
+        if (moves.get(inode) instanceof Move move) {
+            move.waitedNs = waitedNs;
+        }
+    }
+
+    /**
+     * The slice that the last move has earned, or null. A reader waits only if readers have kept
+     * the writer waiting, and for half as long, flush included.
+     *
+     * @param keep the mode that the recall leaves; READ if a reader asks
+     */
+    synchronized @Nullable Slice earned(InodeId inode, LeaseMode keep, long nowNs) {
         Move move = moves.get(inode);
         if (move == null || !move.wanted || nowNs - move.beganNs > REMEMBERED_NS) {
             return null;
         }
-        return new Slice(
-                Math.clamp(SLICE_PER_MOVE * move.tookNs, Slice.SHORTEST.lengthNs, SLICE_MAX_NS),
-                Math.clamp(2 * move.tookNs, Slice.SHORTEST.idleNs, IDLE_MAX_NS));
+        long lengthNs =
+                keep == LeaseMode.NONE
+                        ? Math.max(SLICE_PER_MOVE * move.tookNs, Slice.SHORTEST.lengthNs)
+                        : move.waitedNs / 2 - move.tookNs;
+        return lengthNs <= 0
+                ? null
+                : new Slice(
+                        Math.min(lengthNs, SLICE_MAX_NS),
+                        Math.clamp(2 * move.tookNs, Slice.SHORTEST.idleNs, IDLE_MAX_NS));
     }
 }

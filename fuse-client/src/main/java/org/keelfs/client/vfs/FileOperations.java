@@ -88,6 +88,15 @@ final class FileOperations {
         }
     }
 
+    private void noteWriteBack(InodeId inode) {
+        if (states.ifPresent(inode) instanceof FileState state && !state.pages.wereWrittenBack) {
+            state.pages.wereWrittenBack = true;
+            if (!leases.isContended(inode)) {
+                kernel.invalidateAttributes(inode);
+            }
+        }
+    }
+
     // ---- read and write ----
 
     /*
@@ -214,6 +223,7 @@ final class FileOperations {
         }
         if (write.fromPageCache) {
             notePage(write.inode);
+            noteWriteBack(write.inode);
         }
         FileState direct = write.fromPageCache ? null : stateOfDirect(write.handle);
         long at = direct == null ? writeCached(call, write) : writeDirect(call, direct, write);

@@ -330,6 +330,16 @@ final class NamespaceOperations {
     }
 
     Created createOpen(Call call, InodeId parent, Name name, int mode, int flags) {
+        while (true) {
+            if (tryCreateOpen(call, parent, name, mode, flags) instanceof Created created) {
+                return created;
+            }
+        }
+    }
+
+    /** Null: another mount has made the name, and has removed it again. */
+    private @Nullable Created tryCreateOpen(
+            Call call, InodeId parent, Name name, int mode, int flags) {
         int fileMode = FileType.REGULAR.modeBits() | (mode & 0xFFF);
         try (var use = new AwaitedUse()) {
             Attributes attributes =
@@ -371,8 +381,16 @@ final class NamespaceOperations {
     /**
      * Another mount created the name after the kernel had looked it up (O_CREAT without O_EXCL).
      */
-    private Created openExisting(Call call, InodeId parent, Name name, int flags) {
-        Entry found = lookup(call, parent, name);
+    private @Nullable Created openExisting(Call call, InodeId parent, Name name, int flags) {
+        Entry found;
+        try {
+            found = lookup(call, parent, name);
+        } catch (FsException e) {
+            if (e.errno() != Errno.ENOENT && e.errno() != Errno.ESTALE) {
+                throw e;
+            }
+            return null;
+        }
         if (!found.attributes().isRegular() || !mayOpen(call, found.attributes(), flags)) {
             // The kernel looks up the name again, and checks type and permissions itself.
             FsException.require(!kernelNames.mayAskToRepeat(call), Errno.ESTALE, "the name exists");
@@ -383,7 +401,7 @@ final class NamespaceOperations {
                         default -> Errno.EEXIST;
                     });
         }
-        return new Created(found, files.open(call, found.attributes().inode(), flags));
+        return new Created(found, files.openFound(call, found.attributes().inode(), flags));
     }
 
     /** Whether the caller may open the file. The kernel does not check this after CREATE. */

@@ -72,6 +72,12 @@ final class OpenOperations {
         return !open && cache.removed(attributes.inode()) == null;
     }
 
+    /** Opens a file that this call has just looked up. */
+    Opened openFound(Call call, InodeId inode, int flags) {
+        latestLookups.onFound(call, inode);
+        return open(call, inode, flags);
+    }
+
     Opened open(Call call, InodeId inode, int flags) {
         boolean truncates = (flags & OpenFlags.TRUNCATE) != 0;
         boolean writes = OpenFlags.writes(flags) || truncates;

@@ -313,9 +313,14 @@ public final class Vfs implements FileSystem {
 
     @Override
     public Entry lookup(Call call, InodeId parent, Name name) {
-        Entry found = names.lookup(call, in(parent), name);
-        latestLookups.onFound(call, found.attributes().inode());
-        return out(found);
+        try {
+            Entry found = names.lookup(call, in(parent), name);
+            latestLookups.onFound(call, found.attributes().inode());
+            return out(found);
+        } catch (FsException e) {
+            latestLookups.onFailed(call);
+            throw e;
+        }
     }
 
     @Override

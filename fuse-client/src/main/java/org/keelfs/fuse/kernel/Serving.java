@@ -86,6 +86,7 @@ final class Serving {
             requests.interrupt(x.longAt(InterruptIn.UNIQUE));
             return;
         }
+        requests.retries.onRequest(x.pid(), x.sinceNs());
         if (!serve(x, false)) {
             try {
                 move(x);

@@ -42,7 +42,10 @@ final class StaleRetries {
      * @param sinceNs {@link System#nanoTime} of its arrival
      */
     void onAnswer(int thread, int opcode, boolean stale, long sinceNs) {
-        if (stale && thread != 0) {
+        if (thread == 0 || isOnOpenFile(opcode)) {
+            return;
+        }
+        if (stale) {
             if (retries.size() >= THREADS_MAX) {
                 retries.entrySet().stream()
                         .min(Comparator.comparingLong(each -> each.getValue().untilNs - sinceNs))
@@ -50,7 +53,7 @@ final class StaleRetries {
             }
             retries.put(thread, new Retry(calls.apply(thread), System.nanoTime() + OUTSIDE_NS));
         } else if (retries.get(thread) instanceof Retry retry) {
-            if (mayPrecedeWork(opcode) && sinceNs - retry.untilNs < 0) {
+            if (mayPrecedeWork(opcode) && retry.call.mayBe(calls.apply(thread))) {
                 retries.put(
                         thread, new Retry(retry.call, retry.untilNs + System.nanoTime() - sinceNs));
             } else {
@@ -59,19 +62,25 @@ final class StaleRetries {
         }
     }
 
-    /** Path walks and permission checks. Reads and writes may be left from an earlier call. */
+    /** Path walks and permission checks. */
     private static boolean mayPrecedeWork(int opcode) {
         return switch (opcode) {
-            case Opcode.LOOKUP,
-                    Opcode.GETATTR,
-                    Opcode.GETXATTR,
-                    Opcode.READLINK,
-                    Opcode.ACCESS,
-                    Opcode.READ,
-                    Opcode.WRITE ->
+            case Opcode.LOOKUP, Opcode.GETATTR, Opcode.GETXATTR, Opcode.READLINK, Opcode.ACCESS ->
                     true;
             default -> false;
         };
+    }
+
+    /** The kernel never repeats these, and their thread may not wait for them. */
+    private static boolean isOnOpenFile(int opcode) {
+        return opcode == Opcode.READ || opcode == Opcode.WRITE || opcode == Opcode.FLUSH;
+    }
+
+    /** A request has arrived. */
+    void onRequest(int thread, long nowNs) {
+        if (retries.get(thread) instanceof Retry retry && nowNs - retry.untilNs > 0) {
+            retries.remove(thread);
+        }
     }
 
     /** Whether the kernel would repeat the present call of this thread after ESTALE. */

@@ -1,11 +1,11 @@
 package org.keelfs.client.lease;
 
-import org.keelfs.client.lease.TimeSlices.Slice;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
+import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
 
 final class TimeSlicesTest {
@@ -16,7 +16,7 @@ final class TimeSlicesTest {
         slices.onReturning(FILE, 0);
         slices.onWanted(FILE);
         slices.onReturned(FILE, tookNs);
-        return slices.earned(FILE, tookNs);
+        return slices.earned(FILE, LeaseMode.NONE, tookNs);
     }
 
     @Test
@@ -34,6 +34,17 @@ final class TimeSlicesTest {
         slices.onReturning(FILE, 0);
         slices.onReturned(FILE, 2_000_000);
         slices.onWanted(FILE);
-        assertNull(slices.earned(FILE, 3_000_000));
+        assertNull(slices.earned(FILE, LeaseMode.NONE, 3_000_000));
+    }
+
+    @Test
+    void onlyABusyReaderWaitsForAWriter() {
+        var _ = afterBusyMove(10_000_000);
+        slices.onAcquired(FILE, 15_000_000);
+        assertNull(slices.earned(FILE, LeaseMode.READ, 0));
+        slices.onAcquired(FILE, 300_000_000);
+        assertEquals(
+                new TimeSlices.Slice(140_000_000, TimeSlices.IDLE_MAX_NS),
+                slices.earned(FILE, LeaseMode.READ, 0));
     }
 }

@@ -35,9 +35,9 @@ final class StaleRetriesTest {
         long longNs = 2 * StaleRetries.OUTSIDE_NS;
         answer(Opcode.GETATTR, true);
         retries.onAnswer(7, Opcode.LOOKUP, false, System.nanoTime() - longNs);
-        retries.onAnswer(7, Opcode.LOOKUP, false, System.nanoTime() + longNs);
+        retries.onRequest(7, System.nanoTime() + longNs);
         assertFalse(retries.repeats(7));
-        retries.onAnswer(7, Opcode.LOOKUP, false, System.nanoTime() + 2 * longNs);
+        retries.onRequest(7, System.nanoTime() + 2 * longNs);
         assertTrue(retries.repeats(7));
     }
 

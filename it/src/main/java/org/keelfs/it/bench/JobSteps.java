@@ -149,7 +149,7 @@ final class JobSteps {
         void expect(String sql, String line) throws IOException {
             process.outputWriter().append(sql).append('\n').flush();
             String said = process.inputReader().readLine();
-            require(line.equals(said), sql + ": " + said);
+            require(line.equals(said), "sqlite3 says " + said);
         }
 
         void insert() throws IOException {
