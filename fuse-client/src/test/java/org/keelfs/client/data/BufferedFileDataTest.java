@@ -24,6 +24,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.quorum.MemoryCluster;
 import org.keelfs.client.quorum.MemoryNode.Mood;
+import org.keelfs.client.quorum.QuorumConfig;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 
@@ -102,6 +103,22 @@ class BufferedFileDataTest {
         data.punch(FILE, 4096, 3 * 4096);
         assertEquals(-2, toldSectors(data, FILE));
         assertEquals(0, toldSectors(data, FILE));
+    }
+
+    /** Another host waits for this backlog. The buffer would take four times as much. */
+    @Test
+    void aWriterAtRandomIsStoredBeforeTheBufferFills() {
+        int chunkBytes = MemoryCluster.CHUNK_BYTES;
+        data =
+                mounts.mount(
+                        new QuorumConfig(chunkBytes / 4096, 20_000, 5_000, 50_000),
+                        new DataConfig(
+                                chunkBytes, 64 << 20, 64 << 20, 4 << 20, 600_000, 2 << 20, 50_000));
+        for (long i = 0; i < WriteBuffer.SCATTERED_SECTORS_MAX / 2; i++) {
+            assertEquals(0, data.writeBacks(FILE));
+            write(i * 8_192, new byte[4_096], 0);
+        }
+        await().atMost(50, TimeUnit.SECONDS).until(() -> !data.isDirty(FILE));
     }
 
     @Test
