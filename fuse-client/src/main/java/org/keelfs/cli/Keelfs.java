@@ -30,7 +30,8 @@ import picocli.CommandLine.ParseResult;
             "5:refused: wrong password or certificate, no permission",
             "6:in use: port, mount point, store, name or node",
             "7:the servers do not answer",
-            "8:the cluster is not healthy, or fsck or audit verify has a finding"
+            "8:the cluster is not healthy, or fsck or audit verify has a finding",
+            "130:stopped by Ctrl-C"
         })
 public class Keelfs {
     /** Runs one command and ends the process with its {@code ExitCode}. */

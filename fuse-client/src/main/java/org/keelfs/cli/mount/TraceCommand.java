@@ -190,7 +190,8 @@ public final class TraceCommand implements Callable<Integer> {
             }
             System.out.print(lines);
             boolean isCurrent = page.spans().size() < FEW_SPANS;
-            if (ends && (isCurrent || page.spans().getLast().startUs() >= endUs.get())) {
+            if (System.out.checkError()
+                    || (ends && (isCurrent || page.spans().getLast().startUs() >= endUs.get()))) {
                 return;
             }
             if (isCurrent) {
