@@ -445,11 +445,16 @@ public final class Cluster implements AutoCloseable {
         }
     }
 
-    /** The state follows the name in brackets (proc(5)). */
+    /**
+     * The state follows the name in brackets (proc(5)). A thread that notifies the kernel may wait
+     * there (D) for an answer of its own stopped mount. It stops before it returns.
+     */
     private static boolean isStopped(Path stat) {
         try {
             String line = Files.readString(stat);
-            return line.startsWith(") T", line.lastIndexOf(')'));
+            int at = line.lastIndexOf(')');
+            return line.startsWith(") T", at)
+                    || (line.startsWith(") D", at) && line.contains("(fuse-n"));
         } catch (IOException _) {
             return true; // The process has ended meanwhile.
         }
