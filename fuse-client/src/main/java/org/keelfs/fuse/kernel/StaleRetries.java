@@ -4,7 +4,7 @@ import java.util.Comparator;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.IntFunction;
-import org.keelfs.client.activity.SystemCall;
+import org.keelfs.client.api.SystemCall;
 import org.keelfs.fuse.kernel.protocol.Opcode;
 
 /**

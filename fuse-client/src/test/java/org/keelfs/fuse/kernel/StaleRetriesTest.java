@@ -4,7 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import org.junit.jupiter.api.Test;
-import org.keelfs.client.activity.SystemCall;
+import org.keelfs.client.api.SystemCall;
 import org.keelfs.fuse.kernel.protocol.Opcode;
 
 final class StaleRetriesTest {

@@ -1,4 +1,4 @@
-package org.keelfs.client.activity;
+package org.keelfs.client.api;
 
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
