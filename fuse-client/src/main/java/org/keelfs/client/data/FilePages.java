@@ -430,7 +430,7 @@ final class FilePages {
         }
         flushes.remove(op);
         if (stored) {
-            schedule.storedNs = System.nanoTime();
+            schedule.storedNs.set(System.nanoTime());
         }
         return cleaned;
     }

@@ -2,6 +2,7 @@ package org.keelfs.client.data;
 
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FsException;
 
@@ -20,7 +21,7 @@ final class FlushSchedule {
     int dirtySectors;
 
     /** When a run was last stored. Read without the lock. */
-    volatile long storedNs = System.nanoTime();
+    final AtomicLong storedNs = new AtomicLong(System.nanoTime());
 
     /** Runs in flight that keep the nodes of the last full run busy. Set without the lock. */
     volatile int windowRuns;

@@ -148,7 +148,7 @@ final class WriteBuffer {
             // answer.
             long stillNs =
                     oldest.count() < PageBlock.SECTORS
-                            ? Math.min(nowNs - oldest.sinceNs, nowNs - file.schedule.storedNs)
+                            ? Math.min(nowNs - oldest.sinceNs, nowNs - file.schedule.storedNs.get())
                             : nowNs - oldest.sinceNs;
             long leftNs = Math.min(untilNs - nowNs, BACKLOG_WAIT_NS - stillNs);
             if (leftNs <= 0) {
