@@ -85,7 +85,7 @@ public enum FailoverMutant {
     ANSWERS_UNCOMMITTED_QUOTA(
             FailoverPromise.ADMIN_CHANGES_STAY,
             FailoverFault.CUT_SERVER_FROM_PEERS,
-            () -> LogMutants.answeringEarly("SetQuotaTransaction")),
+            () -> LogMutants.answeringEarly("SetQuotaTransaction", "RecordUsageTransaction")),
     ANSWERS_UNCOMMITTED_ROLE(
             FailoverPromise.ADMIN_CHANGES_STAY,
             FailoverFault.CUT_SERVER_FROM_PEERS,

@@ -41,14 +41,14 @@ final class LogMutants {
         };
     }
 
-    /** A transaction of this {@link Transaction#kind} is answered before its commit. */
-    static FailoverRules answeringEarly(String kind) {
+    /** Transactions of these {@link Transaction#kind}s are answered before their commit. */
+    static FailoverRules answeringEarly(String... kinds) {
         return with(
                 log ->
                         new ForwardingLog(log) {
                             @Override
                             public <T> CompletableFuture<T> submitSynced(Transaction<T> command) {
-                                return command.kind().equals(kind)
+                                return List.of(kinds).contains(command.kind())
                                         ? submit(command).thenApply(Submitted::result)
                                         : super.submitSynced(command);
                             }
