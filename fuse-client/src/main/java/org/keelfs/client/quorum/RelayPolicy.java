@@ -8,7 +8,7 @@ import org.keelfs.wire.MessageLimits;
  */
 final class RelayPolicy {
     /**
-     * 1.6 Gbit/s. From here on, the hashes and the second hop take about as long as the copies that
+     * 1.6 Gbit/s. From here on, the tags and the second hop take about as long as the copies that
      * they save.
      */
     static final double FAST_BYTES_PER_SECOND = 200e6;
