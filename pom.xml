@@ -31,6 +31,8 @@
     <caffeine.version>3.2.4</caffeine.version>
     <commons-compress.version>1.28.0</commons-compress.version>
     <conscrypt.version>2.9.0</conscrypt.version>
+    <xz.version>1.12</xz.version>
+    <zstd.version>1.5.7-28</zstd.version>
     <lz4.version>1.14.1</lz4.version>
     <errorprone.version>2.50.0</errorprone.version>
     <google-java-format.version>1.34.1</google-java-format.version>
@@ -209,6 +211,16 @@
         <groupId>org.apache.commons</groupId>
         <artifactId>commons-compress</artifactId>
         <version>${commons-compress.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.tukaani</groupId>
+        <artifactId>xz</artifactId>
+        <version>${xz.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>com.github.luben</groupId>
+        <artifactId>zstd-jni</artifactId>
+        <version>${zstd.version}</version>
       </dependency>
       <dependency>
         <groupId>at.yawk.lz4</groupId>

@@ -42,7 +42,8 @@ public final class ImportCommand implements Callable<Integer> {
     @Parameters(
             arity = "0..1",
             paramLabel = "SOURCE",
-            description = "A directory or a tar file; default: -, standard input.")
+            description =
+                    "A directory, or a tar file that may be compressed (gzip, bzip2, xz, zstd); default: -, standard input.")
     String source = "-";
 
     @Option(

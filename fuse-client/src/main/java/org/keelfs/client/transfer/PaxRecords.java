@@ -1,6 +1,8 @@
 package org.keelfs.client.transfer;
 
 import java.math.BigDecimal;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.function.BiConsumer;
 import java.util.regex.Pattern;
 import org.keelfs.client.api.AttributeChange;
@@ -27,6 +29,7 @@ final class PaxRecords {
     static final String SPARSE_MAJOR = "GNU.sparse.major";
     static final String SPARSE_NAME = "GNU.sparse.name";
     static final String SPARSE_SIZE = "GNU.sparse.realsize";
+    static final String SPARSE_MAP = "GNU.sparse.map";
 
     /** Data ranges of one sparse file: 24 MiB of heap. */
     static final int RANGES_MAX = 1_000_000;
@@ -62,6 +65,29 @@ final class PaxRecords {
                     header.substring(equals + 1, (int) end - 1));
             at = (int) end;
         }
+    }
+
+    /**
+     * The records of one entry. The repeated keys of the sparse format 0.0 become one map, as in
+     * 0.1.
+     */
+    static Map<String, String> ofEntry(String header) {
+        var records = new HashMap<String, String>();
+        var map = new StringBuilder();
+        parse(
+                header,
+                (key, value) -> {
+                    switch (key) {
+                        case "GNU.sparse.offset", "GNU.sparse.numbytes" ->
+                                map.append(value).append(',');
+                        case "GNU.sparse.size" -> records.put(SPARSE_SIZE, value);
+                        default -> records.put(key, value);
+                    }
+                });
+        if (!map.isEmpty()) {
+            records.put(SPARSE_MAP, map.toString());
+        }
+        return records;
     }
 
     static String formatTime(long timeNs) {

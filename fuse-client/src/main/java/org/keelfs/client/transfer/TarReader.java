@@ -11,7 +11,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.SortedMap;
+import java.util.StringTokenizer;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -22,6 +24,9 @@ import org.apache.commons.compress.archivers.tar.TarConstants;
 import org.apache.commons.compress.archivers.tar.TarUtils;
 import org.apache.commons.compress.archivers.zip.ZipEncoding;
 import org.apache.commons.compress.archivers.zip.ZipEncodingHelper;
+import org.apache.commons.compress.compressors.CompressorException;
+import org.apache.commons.compress.compressors.CompressorStreamFactory;
+import org.apache.commons.compress.utils.ArchiveUtils;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -36,8 +41,8 @@ import org.keelfs.model.Name;
 import org.keelfs.namespace.Acl;
 
 /**
- * The entries of a tar stream in the formats ustar, pax and GNU. A stream without its end mark is
- * an error. Used by one thread.
+ * The entries of a tar stream in the formats ustar, pax and GNU, plain or compressed. A stream
+ * without its end mark is an error. Used by one thread.
  */
 final class TarReader implements TreeSource {
     private static final int BLOCK = TarConstants.DEFAULT_RCDSIZE;
@@ -50,6 +55,26 @@ final class TarReader implements TreeSource {
     private static final int REAL_SIZE_AT = 483;
 
     private static final byte VOLUME_LABEL = 'V';
+
+    /** A directory of {@code tar -g}. Its bytes list the names in it. */
+    private static final byte DUMP_DIRECTORY = 'D';
+
+    /** The places of mode, uid, gid, devmajor and devminor in a header. Each has 8 bytes. */
+    private static final int[] OPTIONAL_NUMBERS_AT = {100, 108, 116, 329, 337};
+
+    /** The place of atime and ctime in the format GNU. Go 1.7 wrote a part of the path there. */
+    private static final int GNU_TIMES_AT = 345;
+
+    private static final Set<String> COMPRESSIONS =
+            Set.of(
+                    CompressorStreamFactory.GZIP,
+                    CompressorStreamFactory.BZIP2,
+                    CompressorStreamFactory.XZ,
+                    CompressorStreamFactory.ZSTANDARD);
+
+    /** A stream chooses the size of its dictionary. {@code xz -9} needs 65 MiB. */
+    private static final int DICTIONARY_KIB_MAX = 96 << 10;
+
     private static final ZipEncoding RAW =
             ZipEncodingHelper.getZipEncoding(StandardCharsets.ISO_8859_1);
 
@@ -64,13 +89,47 @@ final class TarReader implements TreeSource {
     /** The position of the next header. */
     private long nextHeader;
 
+    /** For messages: the entry whose header was read last. */
+    private @Nullable String lastPath;
+
     /**
      * @param comments gets the comments of global headers
      */
-    TarReader(InputStream in, TransferReport report, Consumer<String> comments) {
-        this.in = new BufferedInputStream(in, BUFFER_BYTES);
+    TarReader(InputStream in, TransferReport report, Consumer<String> comments) throws IOException {
+        this.in = decompressed(new BufferedInputStream(in, BUFFER_BYTES));
         this.report = report;
         this.comments = comments;
+    }
+
+    /** A header wins: the name of a file may look like a magic number. */
+    private static InputStream decompressed(BufferedInputStream in) throws IOException {
+        in.mark(BLOCK);
+        byte[] first = Arrays.copyOf(in.readNBytes(BLOCK), BLOCK);
+        in.reset();
+        String format;
+        try {
+            format = hasChecksum(first) ? "" : CompressorStreamFactory.detect(in);
+        } catch (CompressorException _) {
+            return in;
+        }
+        if (!COMPRESSIONS.contains(format)) {
+            return in;
+        }
+        try {
+            return new BufferedInputStream(
+                    new CompressorStreamFactory(true, DICTIONARY_KIB_MAX)
+                            .createCompressorInputStream(format, in),
+                    BUFFER_BYTES);
+        } catch (CompressorException e) {
+            throw new IOException("the header of the " + format + " stream is damaged", e);
+        }
+    }
+
+    /** For messages. */
+    private String entryInMessage() {
+        return lastPath == null
+                ? ""
+                : (position > nextHeader ? ", behind " : ", in ") + EntryPath.shown(lastPath);
     }
 
     @Override
@@ -95,8 +154,8 @@ final class TarReader implements TreeSource {
             return null;
         } catch (IllegalArgumentException e) {
             throw new IOException(
-                    "the tar stream is damaged near byte %d: %s"
-                            .formatted(position, e.getMessage()),
+                    "the tar stream is damaged near byte %d%s: %s"
+                            .formatted(position, entryInMessage(), e.getMessage()),
                     e);
         }
     }
@@ -113,7 +172,7 @@ final class TarReader implements TreeSource {
         if (!hasChecksum(block)) {
             if (position == BLOCK) {
                 throw new IOException(
-                        "the input is not a tar stream; decompress it first if it is compressed");
+                        "the input is not a tar stream, neither plain nor in gzip, bzip2, xz or zstd");
             }
             throw new IllegalArgumentException("a bad header");
         }
@@ -126,7 +185,31 @@ final class TarReader implements TreeSource {
                                     block, REAL_SIZE_AT, TarConstants.REALSIZELEN_GNU)));
             block[REAL_SIZE_AT] = 0;
         }
-        return new TarArchiveEntry(block, RAW);
+        clearUnusedFields(block);
+        try {
+            return new TarArchiveEntry(block, RAW);
+        } catch (IOException e) {
+            throw new IllegalArgumentException("a bad number in a header", e);
+        }
+    }
+
+    /** The library refuses some bytes that GNU tar ignores. */
+    private static void clearUnusedFields(byte[] block) {
+        for (int at : OPTIONAL_NUMBERS_AT) {
+            if (new String(block, at, TarConstants.UIDLEN, StandardCharsets.ISO_8859_1)
+                    .trim()
+                    .isEmpty()) {
+                Arrays.fill(block, at, at + TarConstants.UIDLEN, (byte) 0);
+            }
+        }
+        if (block[TarConstants.LF_OFFSET] != TarConstants.LF_GNUTYPE_SPARSE
+                && ArchiveUtils.matchAsciiBuffer(
+                        TarConstants.MAGIC_GNU,
+                        block,
+                        TarConstants.MAGIC_OFFSET,
+                        TarConstants.MAGICLEN)) {
+            Arrays.fill(block, GNU_TIMES_AT, BLOCK, (byte) 0);
+        }
     }
 
     private static boolean hasChecksum(byte[] block) {
@@ -146,11 +229,13 @@ final class TarReader implements TreeSource {
      * dropped silently.
      */
     private void readEnd() throws IOException {
-        for (byte[] rest = read(BLOCK); rest.length > 0; rest = in.readNBytes(BUFFER_BYTES)) {
+        var rest = new byte[BUFFER_BYTES];
+        readFully(rest, BLOCK);
+        do {
             if (!isZero(rest)) {
                 throw new IllegalArgumentException("data follows the end mark");
             }
-        }
+        } while (readUpTo(rest, rest.length) > 0);
     }
 
     private byte[] read(long count) throws IOException {
@@ -160,11 +245,27 @@ final class TarReader implements TreeSource {
     }
 
     private void readFully(byte[] into, int count) throws IOException {
-        int got = in.readNBytes(into, 0, count);
-        position += got;
-        if (got < count) {
+        if (readUpTo(into, count) < count) {
             throw new IOException(
-                    "the tar stream is truncated after " + Plural.of(position, "byte"));
+                    "the tar stream is truncated after "
+                            + Plural.of(position, "byte")
+                            + entryInMessage());
+        }
+    }
+
+    private int readUpTo(byte[] into, int count) throws IOException {
+        try {
+            int got = in.readNBytes(into, 0, count);
+            position += got;
+            return got;
+        } catch (IOException e) {
+            throw new IOException(
+                    "the tar stream cannot be read near byte %d%s: %s"
+                            .formatted(
+                                    position,
+                                    entryInMessage(),
+                                    Objects.requireNonNullElse(e.getMessage(), "it is truncated")),
+                    e);
         }
     }
 
@@ -184,10 +285,10 @@ final class TarReader implements TreeSource {
                     records.put("path", text(header).split("\0", -1)[0]);
             case TarConstants.LF_GNUTYPE_LONGLINK ->
                     records.put("linkpath", text(header).split("\0", -1)[0]);
-            case TarConstants.LF_PAX_EXTENDED_HEADER_LC -> {
+            case TarConstants.LF_PAX_EXTENDED_HEADER_LC, TarConstants.LF_PAX_EXTENDED_HEADER_UC -> {
                 // Each header replaces the one before, so the records of one entry are bounded.
                 records.keySet().retainAll(List.of("path", "linkpath"));
-                PaxRecords.parse(text(header), records::put);
+                records.putAll(PaxRecords.ofEntry(text(header)));
             }
             case TarConstants.LF_PAX_GLOBAL_EXTENDED_HEADER ->
                     PaxRecords.parse(text(header), this::onGlobalRecord);
@@ -220,6 +321,9 @@ final class TarReader implements TreeSource {
         String path =
                 records.getOrDefault(
                         PaxRecords.SPARSE_NAME, records.getOrDefault("path", header.getName()));
+        lastPath = path;
+        long headerAt = position - BLOCK;
+        nextHeader = position;
         long stored =
                 header.getLinkFlag() == TarConstants.LF_DIR || header.isLink()
                         ? 0
@@ -230,14 +334,12 @@ final class TarReader implements TreeSource {
         long end = position + stored;
         if ("1".equals(records.get(PaxRecords.SPARSE_MAJOR))) {
             ranges = readPaxMap();
+        } else if (records.get(PaxRecords.SPARSE_MAP) instanceof String map) {
+            ranges = parseMap(map);
         }
         long size = number(records, PaxRecords.SPARSE_SIZE, stored);
         requireValid(ranges, size, end - position);
         try {
-            FsException.require(
-                    !records.containsKey("GNU.sparse.size"),
-                    Errno.EOPNOTSUPP,
-                    "the sparse formats 0.0 and 0.1 cannot be read");
             FileType type = typeOf(header, path);
             String target = records.getOrDefault("linkpath", header.getLinkName());
             FsException.require(target.indexOf(0) < 0, Errno.EINVAL, "the target has a NUL");
@@ -258,7 +360,9 @@ final class TarReader implements TreeSource {
                             ? new StreamContents(ranges)
                             : inMemory(ranges, read(end - position)));
         } catch (FsException e) {
-            report.onFailure(EntryPath.shown(path), e);
+            report.onFailure(
+                    EntryPath.shown(path),
+                    new FsException(e.errno(), e.getMessage() + " (at byte " + headerAt + ")", e));
             return null;
         }
     }
@@ -273,7 +377,7 @@ final class TarReader implements TreeSource {
 
     private static long number(Map<String, String> records, String key, long otherwise) {
         String value = records.get(key);
-        return value == null ? otherwise : Long.parseLong(value);
+        return value == null || value.isEmpty() ? otherwise : Long.parseLong(value);
     }
 
     private static FileType typeOf(TarArchiveEntry header, String path) {
@@ -285,7 +389,7 @@ final class TarReader implements TreeSource {
             case TarConstants.LF_SYMLINK -> FileType.SYMLINK;
             case TarConstants.LF_CHR -> FileType.CHARACTER_DEVICE;
             case TarConstants.LF_BLK -> FileType.BLOCK_DEVICE;
-            case TarConstants.LF_DIR -> FileType.DIRECTORY;
+            case TarConstants.LF_DIR, DUMP_DIRECTORY -> FileType.DIRECTORY;
             case TarConstants.LF_FIFO -> FileType.FIFO;
             default ->
                     throw new FsException(
@@ -362,6 +466,19 @@ final class TarReader implements TreeSource {
             ranges.add(new DataRange(readNumber(), readNumber()));
         }
         var _ = read(Math.floorMod(-position, BLOCK));
+        return ranges;
+    }
+
+    /** The sparse format 0.1 has offsets and lengths in one record. */
+    private static List<DataRange> parseMap(String map) {
+        var ranges = new ArrayList<DataRange>();
+        for (var numbers = new StringTokenizer(map, ","); numbers.hasMoreTokens(); ) {
+            long offset = Long.parseLong(numbers.nextToken());
+            ranges.add(
+                    new DataRange(
+                            offset,
+                            numbers.hasMoreTokens() ? Long.parseLong(numbers.nextToken()) : -1));
+        }
         return ranges;
     }
 
