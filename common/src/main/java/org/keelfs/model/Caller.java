@@ -1,6 +1,8 @@
 package org.keelfs.model;
 
 import java.util.Arrays;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The process that asks for an operation.
@@ -10,8 +12,11 @@ import java.util.Arrays;
  * @param groups supplementary groups, sorted ascending as signed ints; empty when the adapter does
  *     not know them
  * @param capabilities effective capabilities, one bit each
+ * @param mapped the ids for whose files the capabilities count; null in the user namespace of the
+ *     mount
  */
-public record Caller(int uid, int gid, int[] groups, long capabilities) {
+public record Caller(
+        int uid, int gid, int[] groups, long capabilities, @Nullable MappedIds mapped) {
     private static final long ALL = -1;
 
     /** The superuser. */
@@ -20,6 +25,11 @@ public record Caller(int uid, int gid, int[] groups, long capabilities) {
     public Caller {
         groups = groups.clone();
         Arrays.sort(groups);
+    }
+
+    /** A caller in the user namespace of the mount. */
+    public Caller(int uid, int gid, int[] groups, long capabilities) {
+        this(uid, gid, groups, capabilities, null);
     }
 
     /**
@@ -34,8 +44,38 @@ public record Caller(int uid, int gid, int[] groups, long capabilities) {
         return uid == 0;
     }
 
+    /** Whether the capability counts for the whole file system, as capable() in Linux. */
     public boolean has(LinuxCapability capability) {
+        return mapped == null && holds(capability);
+    }
+
+    /** Whether the capability counts for this file, as capable_wrt_inode_uidgid() in Linux. */
+    public boolean has(LinuxCapability capability, Attributes file) {
+        return holds(capability)
+                && (mapped == null
+                        || (mapped.uids().contains(file.uid())
+                                && mapped.gids().contains(file.gid())));
+    }
+
+    /**
+     * Whether the caller may act as the owner, as inode_owner_or_capable() in Linux. The group need
+     * not be mapped.
+     */
+    public boolean isOwnerOrCapable(Attributes file) {
+        return uid == file.uid()
+                || (holds(LinuxCapability.FOWNER)
+                        && (mapped == null || mapped.uids().contains(file.uid())));
+    }
+
+    private boolean holds(LinuxCapability capability) {
         return (capabilities & capability.bit()) != 0;
+    }
+
+    /** The same caller with one more supplementary group. */
+    public Caller withGroup(int group) {
+        int[] more = Arrays.copyOf(groups, groups.length + 1);
+        more[groups.length] = group;
+        return new Caller(uid, gid, more, capabilities, mapped);
     }
 
     public boolean isInGroup(int group) {
@@ -48,7 +88,8 @@ public record Caller(int uid, int gid, int[] groups, long capabilities) {
                 && uid == c.uid
                 && gid == c.gid
                 && Arrays.equals(groups, c.groups)
-                && capabilities == c.capabilities;
+                && capabilities == c.capabilities
+                && Objects.equals(mapped, c.mapped);
     }
 
     @Override

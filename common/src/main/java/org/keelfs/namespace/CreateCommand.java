@@ -225,7 +225,7 @@ public record CreateCommand(
                 boolean loses =
                         (bits & setgidExecutable) == setgidExecutable
                                 && (a.mode() & Modes.SETGID) != 0
-                                && !Permissions.mayUseGroup(caller, a.gid());
+                                && !Permissions.mayUseGroup(caller, a);
                 yield loses ? bits & ~Modes.SETGID : bits;
             }
         };

@@ -41,11 +41,12 @@ public final class Permissions {
     /** Whether capabilities alone allow the whole mask, as in generic_permission of fs/namei.c. */
     public static boolean overrides(Attributes inode, Caller caller, int mask) {
         boolean reads = inode.isDirectory() ? (mask & Modes.WRITE) == 0 : (mask & ~Modes.READ) == 0;
-        if (reads && caller.has(LinuxCapability.DAC_READ_SEARCH)) {
+        if (reads && caller.has(LinuxCapability.DAC_READ_SEARCH, inode)) {
             return true;
         }
         boolean runs = (mask & Modes.EXECUTE) != 0 && !inode.isDirectory();
-        return caller.has(LinuxCapability.DAC_OVERRIDE) && (!runs || (inode.mode() & 0111) != 0);
+        return caller.has(LinuxCapability.DAC_OVERRIDE, inode)
+                && (!runs || (inode.mode() & 0111) != 0);
     }
 
     /**
@@ -97,12 +98,12 @@ public final class Permissions {
     }
 
     static boolean isOwnerOrCapable(InodeRow inode, Caller caller) {
-        return caller.has(LinuxCapability.FOWNER) || caller.uid() == inode.attributes().uid();
+        return caller.isOwnerOrCapable(inode.attributes());
     }
 
-    /** Whether the caller may keep a setgid bit for this group. */
-    static boolean mayUseGroup(Caller caller, int gid) {
-        return caller.has(LinuxCapability.FSETID) || caller.isInGroup(gid);
+    /** Whether the caller may keep a setgid bit for the group of this file. */
+    static boolean mayUseGroup(Caller caller, Attributes file) {
+        return caller.has(LinuxCapability.FSETID, file) || caller.isInGroup(file.gid());
     }
 
     /** may_create of fs/namei.c, for a name that does not exist. */
@@ -139,7 +140,8 @@ public final class Permissions {
 
     private static boolean isStickyAgainst(InodeRow directory, InodeRow victim, Caller caller) {
         return (directory.attributes().mode() & Modes.STICKY) != 0
-                && !isOwnerOrCapable(victim, caller)
-                && !isOwnerOrCapable(directory, caller);
+                && caller.uid() != victim.attributes().uid()
+                && caller.uid() != directory.attributes().uid()
+                && !caller.has(LinuxCapability.FOWNER, victim.attributes());
     }
 }

@@ -158,7 +158,7 @@ public record SetAttributesCommand(
     }
 
     private void requireOwnership(InodeRow row, Caller caller) {
-        if (caller.has(LinuxCapability.CHOWN)) {
+        if (caller.has(LinuxCapability.CHOWN, row.attributes())) {
             return;
         }
         boolean owner = caller.uid() == row.attributes().uid();
@@ -232,7 +232,7 @@ public record SetAttributesCommand(
         int mode = old.mode();
         if (!old.isDirectory()) {
             mode = edit.killSuidSgid().attributes.mode();
-            mode &= Permissions.mayUseGroup(caller, old.gid()) ? ~0 : ~Modes.SETGID;
+            mode &= Permissions.mayUseGroup(caller, old) ? ~0 : ~Modes.SETGID;
         }
         edit.attributes =
                 old.withRights(mode, uid != null ? uid : old.uid(), gid != null ? gid : old.gid());
@@ -240,7 +240,7 @@ public record SetAttributesCommand(
 
     private void chmod(
             NamespaceTables tables, InodeEdit edit, InodeRow row, int bits, Caller caller) {
-        boolean keepsSetgid = Permissions.mayUseGroup(caller, edit.attributes.gid());
+        boolean keepsSetgid = Permissions.mayUseGroup(caller, edit.attributes);
         edit.mode(bits & Modes.ALL & (keepsSetgid ? ~0 : ~Modes.SETGID));
         if (row.hasXattrBit(InodeRow.ACCESS_ACL)) {
             byte[] acl = Permissions.accessAcl(tables, row).withMode(bits).encode();

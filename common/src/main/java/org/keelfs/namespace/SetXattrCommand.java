@@ -90,7 +90,7 @@ public record SetXattrCommand(InodeId inode, Name name, byte[] value, int flags,
     /** posix_acl_update_mode of fs/posix_acl.c. */
     private void setMode(InodeEdit edit, Acl acl, Origin origin) {
         Attributes old = edit.attributes;
-        boolean losesSetgid = killSgid || !Permissions.mayUseGroup(origin.caller(), old.gid());
+        boolean losesSetgid = killSgid || !Permissions.mayUseGroup(origin.caller(), old);
         int kept = old.mode() & ~Modes.PERMISSIONS & (losesSetgid ? ~Modes.SETGID : ~0);
         edit.mode(kept | acl.modeBits());
     }

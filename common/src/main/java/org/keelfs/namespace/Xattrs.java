@@ -116,7 +116,7 @@ public final class Xattrs {
                 LinuxCapability needed =
                         forPrograms ? LinuxCapability.SETFCAP : LinuxCapability.SYS_ADMIN;
                 require(
-                        caller.has(needed)
+                        (forPrograms ? caller.has(needed, row.attributes()) : caller.has(needed))
                                 || (name.equals(PACK_RULES)
                                         && isOwnPrivateRoot(tables, row, caller)),
                         Errno.EPERM,

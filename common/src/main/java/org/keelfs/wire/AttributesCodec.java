@@ -4,6 +4,7 @@ import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.MappedIds;
 import org.keelfs.wire.proto.MetadataProto.Attr;
 import org.keelfs.wire.proto.MetadataProto.CallerValue;
 
@@ -57,6 +58,11 @@ public final class AttributesCodec {
         if (!caller.isRoot()) {
             value.setCapabilities(caller.capabilities());
         }
+        if (caller.mapped() instanceof MappedIds ids) {
+            value.getMappedBuilder()
+                    .addAllUids(RightsCodec.encode(ids.uids()))
+                    .addAllGids(RightsCodec.encode(ids.gids()));
+        }
         for (int group : caller.groups()) {
             value.addGroups(group);
         }
@@ -68,8 +74,15 @@ public final class AttributesCodec {
         for (int i = 0; i < groups.length; i++) {
             groups[i] = value.getGroups(i);
         }
+        MappedIds mapped =
+                value.hasMapped()
+                        ? new MappedIds(
+                                RightsCodec.decode(value.getMapped().getUidsList()),
+                                RightsCodec.decode(value.getMapped().getGidsList()))
+                        : null;
         return value.getUid() == 0
                 ? new Caller(0, value.getGid(), groups)
-                : new Caller(value.getUid(), value.getGid(), groups, value.getCapabilities());
+                : new Caller(
+                        value.getUid(), value.getGid(), groups, value.getCapabilities(), mapped);
     }
 }

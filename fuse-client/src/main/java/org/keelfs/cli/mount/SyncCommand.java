@@ -34,9 +34,7 @@ public final class SyncCommand implements Callable<Integer> {
             throw switch (e.errno()) {
                 case ENODATA, EOPNOTSUPP ->
                         new CliException(
-                                ExitCode.FAILURE,
-                                mountPoint
-                                        + " is a bind mount of a subdirectory, or a mount of an older version");
+                                ExitCode.FAILURE, mountPoint + " is a mount of an older version");
                 default ->
                         new CliException(
                                 ExitCode.UNSAVED,

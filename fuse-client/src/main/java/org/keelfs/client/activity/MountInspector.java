@@ -151,14 +151,18 @@ public final class MountInspector implements Inspector {
         this.certificateUntilMs = certificateUntilMs;
     }
 
-    /** Whether this attribute of the root directory is a question to the mount. */
-    public static boolean isQuestion(Name attribute) {
+    /**
+     * Whether this attribute is a question to the mount. A container with a subdirectory learns
+     * nothing about other programs.
+     */
+    public static boolean isQuestion(Name attribute, boolean isOfRoot) {
         String text = attribute.toString();
-        return text.equals(WAITS)
-                || text.equals(PROCESSES)
-                || text.equals(SYNC)
+        return text.equals(SYNC)
                 || text.equals(CLUSTER)
-                || text.startsWith(TRACE);
+                || (isOfRoot
+                        && (text.equals(WAITS)
+                                || text.equals(PROCESSES)
+                                || text.startsWith(TRACE)));
     }
 
     /**

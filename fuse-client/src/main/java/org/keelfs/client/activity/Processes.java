@@ -56,12 +56,14 @@ public final class Processes {
         }
     }
 
-    /** Whether a thread has ended or is being killed. True when this cannot be known. */
+    /**
+     * Whether a thread has ended or is being killed. False for thread 0, which is in another PID
+     * namespace.
+     */
     public static boolean isBeingKilled(int thread) {
         try {
-            return hasKillPending(thread);
+            return thread != 0 && hasKillPending(thread);
         } catch (IOException | NumberFormatException _) {
-            // Thread 0 is in another pid namespace.
             return true;
         }
     }

@@ -26,7 +26,6 @@ import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
-import org.keelfs.model.LinuxCapability;
 import org.keelfs.namespace.CommandOutcome;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.SetAttributesCommand;
@@ -180,8 +179,7 @@ final class AttributeOperations {
      */
     private Attributes setNothing(Call call, InodeId inode) {
         Attributes now = reader.attributes(call, inode);
-        boolean mayChange =
-                call.caller().uid() == now.uid() || call.caller().has(LinuxCapability.FOWNER);
+        boolean mayChange = call.caller().isOwnerOrCapable(now);
         return now.isDirectory() || !mayChange
                 ? now
                 : setOrRemoved(call, inode, AttributeChange.KILL_SUIDGID);

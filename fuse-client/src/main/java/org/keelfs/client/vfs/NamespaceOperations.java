@@ -30,6 +30,7 @@ import org.keelfs.client.quota.MountQuotas;
 import org.keelfs.client.quota.Reservation;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.Attributes;
+import org.keelfs.model.Caller;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
@@ -410,11 +411,13 @@ final class NamespaceOperations {
         int mask = access == OpenFlags.READ_ONLY ? 4 : access == OpenFlags.WRITE_ONLY ? 2 : 6;
         boolean truncates = (flags & OpenFlags.TRUNCATE) != 0;
         mask = truncates ? mask | 2 : mask;
+        Caller caller = call.caller();
+        if (caller.mapped() != null) {
+            // Such capabilities may rest on a check by the kernel.
+            caller = new Caller(caller.uid(), caller.gid(), caller.groups());
+        }
         return Permissions.allows(
-                found,
-                () -> reader.xattrs(call, found.inode()).get(ACCESS_ACL),
-                call.caller(),
-                mask);
+                found, () -> reader.xattrs(call, found.inode()).get(ACCESS_ACL), caller, mask);
     }
 
     Created createUnnamed(Call call, InodeId parent, int mode, int flags) {

@@ -118,7 +118,7 @@ final class JnrOperations extends FuseStubFS {
         int pid = context.pid.intValue();
         int gid = context.gid.intValue();
         Caller caller =
-                uid != 0 && pid != 0
+                uid != 0
                         ? ProcessCredentials.read(pid, uid, gid)
                         : new Caller(uid, gid, new int[0]);
         return new Call(caller, pid, context.umask.intValue() & 0777, true);

@@ -1,19 +1,24 @@
 package org.keelfs.fuse.kernel;
 
-import java.util.Arrays;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import org.keelfs.client.api.Call;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.Extension;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.InHeader;
+import org.keelfs.fuse.kernel.protocol.FuseStructs.SetattrIn;
+import org.keelfs.fuse.kernel.protocol.Opcode;
 import org.keelfs.model.Caller;
 import org.keelfs.model.SessionRights;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Finds the caller of a request. Requests have no supplementary groups and capabilities, so these
  * are read from /proc when a call needs them. Thread-safe.
  */
 final class Callers {
+    private static final Logger LOG = LoggerFactory.getLogger(Callers.class);
     private static final int[] NO_GROUPS = {};
 
     /**
@@ -30,6 +35,7 @@ final class Callers {
     private final ConcurrentHashMap<Integer, Known> byProcess = new ConcurrentHashMap<>();
 
     private final Supplier<SessionRights> rights;
+    private final AtomicBoolean hasOutsiders = new AtomicBoolean();
 
     Callers(Supplier<SessionRights> rights) {
         this.rights = rights;
@@ -55,16 +61,33 @@ final class Callers {
     private Caller caller(Exchange x) {
         int[] told = groupsInRequest(x);
         // Groups never stop root. The kernel has already refused what root may not do.
-        if (x.uid() == 0 || x.pid() == 0) {
+        if (x.uid() == 0) {
             return new Caller(x.uid(), x.gid(), told);
         }
-        Caller known = ofProcess(x.pid(), x.uid(), x.gid());
-        if (told.length == 0) {
-            return known;
+        Caller caller = ofProcess(x.pid(), x.uid(), x.gid());
+        for (int group : told) {
+            caller = caller.withGroup(group);
         }
-        int[] groups = Arrays.copyOf(known.groups(), known.groups().length + told.length);
-        System.arraycopy(told, 0, groups, groups.length - told.length, told.length);
-        return new Caller(x.uid(), x.gid(), groups, known.capabilities());
+        // The kernel has checked that the caller may choose the new group.
+        return x.pid() == 0
+                        && x.opcode() == Opcode.SETATTR
+                        && (x.intAt(SetattrIn.VALID) & SetattrIn.FATTR_GID) != 0
+                ? caller.withGroup(x.intAt(SetattrIn.GID))
+                : caller;
+    }
+
+    /** Takes a request that only programs cause. The kernel's own requests have pid 0 too. */
+    void onProgramRequest(Exchange x) {
+        if (x.pid() == 0 && !hasOutsiders.get() && !hasOutsiders.getAndSet(true)) {
+            LOG.warn(
+                    "Programs outside of this mount's PID namespace use it, and it cannot see their groups, capabilities and signals."
+                            + " Start the mount in the PID namespace of the host (--pid=host, hostPID: true)");
+        }
+    }
+
+    /** Whether a program outside of this PID namespace has used the mount. */
+    boolean hasOutsiders() {
+        return hasOutsiders.get();
     }
 
     /**

@@ -68,7 +68,7 @@ final class Dispatch {
     private final Callers callers;
     private final Ioctls ioctls;
     private final Negotiation negotiation;
-    private final boolean mayKeepNames;
+
     private final boolean mayKeepAbsences;
 
     Dispatch(FileSystem fs, KernelCache kernel, Inspector inspector, Negotiation negotiation) {
@@ -78,7 +78,7 @@ final class Dispatch {
         this.ioctls = new Ioctls(fs);
         this.callers = new Callers(fs::rights);
         this.negotiation = negotiation;
-        this.mayKeepNames = negotiation.mayKeepNames();
+
         this.mayKeepAbsences = negotiation.mayKeepAbsences(Negotiation.kernelRelease());
     }
 
@@ -179,10 +179,18 @@ final class Dispatch {
     }
 
     private int entry(Exchange x, Entry entry) {
-        return Encoder.entry(x.reply(), Exchange.BODY_AT, entry, mayKeepNames);
+        return Encoder.entry(x.reply(), Exchange.BODY_AT, entry, mayKeepNames());
+    }
+
+    /**
+     * ESTALE corrects an old name, once for each call. The calls of outsiders cannot be told apart.
+     */
+    private boolean mayKeepNames() {
+        return negotiation.mayKeepNames() && !callers.hasOutsiders();
     }
 
     private int lookup(Exchange x, Call call) {
+        callers.onProgramRequest(x);
         InodeId parent = x.inode();
         if (fs.rights().isPerson() && x.stringAt(0).length > Name.BYTES_MAX) {
             // EACCES comes before ENAMETOOLONG, and her kernel has checked nothing.
@@ -193,7 +201,7 @@ final class Dispatch {
             return entry(x, fs.lookup(call, parent, name));
         } catch (FsException e) {
             long validNs =
-                    e.errno() == Errno.ENOENT && mayKeepAbsences
+                    e.errno() == Errno.ENOENT && mayKeepAbsences && mayKeepNames()
                             ? fs.absenceValidNs(parent, name)
                             : 0;
             if (validNs <= 0) {
@@ -438,6 +446,7 @@ final class Dispatch {
     }
 
     private int opendir(Exchange x, Call call) {
+        callers.onProgramRequest(x);
         return Encoder.openedDirectory(
                 x.reply(),
                 Exchange.BODY_AT,
@@ -446,7 +455,7 @@ final class Dispatch {
 
     private int readdir(Exchange x, Call call, boolean plus) {
         int room = Math.min(x.intAt(ReadIn.BYTES), x.replyRoom());
-        var packer = new DirectoryPacker(x.reply(), Exchange.BODY_AT, room, plus, mayKeepNames);
+        var packer = new DirectoryPacker(x.reply(), Exchange.BODY_AT, room, plus, mayKeepNames());
         if (x.inode().equals(InodeId.ROOT) && x.longAt(ReadIn.OFFSET) == 0) {
             HiddenName.listForKernel(fs, call, x.intAt(ReadIn.FLAGS), packer);
         }
@@ -488,7 +497,7 @@ final class Dispatch {
     }
 
     private byte[] xattr(Exchange x, Call call, Name name) {
-        if (x.inode().value() == ROOT && MountInspector.isQuestion(name)) {
+        if (MountInspector.isQuestion(name, x.inode().value() == ROOT)) {
             call.beforeWait();
             return inspector.answer(name, call.caller().uid(), call.pid());
         }

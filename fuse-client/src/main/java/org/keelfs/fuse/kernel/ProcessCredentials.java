@@ -4,44 +4,102 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Map;
 import org.keelfs.client.activity.Processes;
 import org.keelfs.model.Caller;
+import org.keelfs.model.IdRanges;
+import org.keelfs.model.LinuxCapability;
+import org.keelfs.model.MappedIds;
 
 /** Reads the credentials of a caller that a FUSE request does not have. Stateless. */
 public final class ProcessCredentials {
     private static final int[] NO_GROUPS = {};
+
+    /**
+     * The capabilities that Linux checks against the owner of a file. All others need the initial
+     * user namespace.
+     */
+    private static final long FILE_CAPABILITIES =
+            LinuxCapability.CHOWN.bit()
+                    | LinuxCapability.DAC_OVERRIDE.bit()
+                    | LinuxCapability.DAC_READ_SEARCH.bit()
+                    | LinuxCapability.FOWNER.bit()
+                    | LinuxCapability.FSETID.bit()
+                    | LinuxCapability.SETFCAP.bit();
+
+    /** A line of uid_map or gid_map (user_namespaces(7)). */
+    private record Extent(int inside, int outside, int count) {}
 
     private ProcessCredentials() {}
 
     /**
      * The caller with the groups and the effective capabilities of a process or thread. When it has
      * ended, its request is served without them.
+     *
+     * @param pid 0 for a process outside of this PID namespace. The kernel's check of modes and
+     *     ACLs then stands alone: only it knows the groups
      */
     public static Caller read(int pid, int uid, int gid) {
+        if (pid == 0) {
+            return new Caller(
+                    uid, gid, NO_GROUPS, LinuxCapability.DAC_OVERRIDE.bit(), MappedIds.ALL);
+        }
         try {
             Map<String, String> status = Processes.status(pid);
             long capabilities = Long.parseUnsignedLong(status.getOrDefault("CapEff", "0"), 16);
-            return new Caller(
-                    uid,
-                    gid,
-                    numbers(status.getOrDefault("Groups", "")),
-                    capabilities != 0 && isOfOurUsers(pid) ? capabilities : 0);
+            int[] groups = numbers(status.getOrDefault("Groups", ""));
+            return isOfOurUsers(pid)
+                    ? new Caller(uid, gid, groups, capabilities)
+                    : inNamespace(pid, new Caller(uid, gid, groups, capabilities));
         } catch (IOException | NumberFormatException e) {
             return new Caller(uid, gid, NO_GROUPS);
         }
     }
 
+    /**
+     * Root of the namespace gets all its capabilities, like root of the host. overlayfs acts with
+     * those of its mounter, which /proc does not show.
+     */
+    private static Caller inNamespace(int pid, Caller caller) throws IOException {
+        List<Extent> users = extents(pid, "uid_map");
+        boolean isRoot =
+                users.stream().anyMatch(each -> each.inside == 0 && each.outside == caller.uid());
+        long capabilities = isRoot ? FILE_CAPABILITIES : caller.capabilities() & FILE_CAPABILITIES;
+        return new Caller(
+                caller.uid(),
+                caller.gid(),
+                caller.groups(),
+                capabilities,
+                capabilities == 0
+                        ? null
+                        : new MappedIds(outside(users), outside(extents(pid, "gid_map"))));
+    }
+
+    private static List<Extent> extents(int pid, String file) throws IOException {
+        return Files.readAllLines(Path.of("/proc/" + pid, file)).stream()
+                .map(line -> numbers(line.strip()))
+                .map(line -> new Extent(line[0], line[1], line[2]))
+                .toList();
+    }
+
+    private static IdRanges outside(List<Extent> extents) {
+        return new IdRanges(
+                extents.stream()
+                        .map(
+                                each ->
+                                        new IdRanges.Range(
+                                                each.outside, each.outside + each.count - 1))
+                        .toList());
+    }
+
     private static int[] numbers(String list) {
         return list.isEmpty()
                 ? NO_GROUPS
-                : Arrays.stream(list.split(" ")).mapToInt(Integer::parseUnsignedInt).toArray();
+                : Arrays.stream(list.split(" +")).mapToInt(Integer::parseUnsignedInt).toArray();
     }
 
-    /**
-     * Whether the process is in our user namespace. Capabilities of another one mean nothing for
-     * this mount.
-     */
+    /** Whether the process is in our user namespace. */
     private static boolean isOfOurUsers(int pid) {
         try {
             Path namespace = Files.readSymbolicLink(Path.of("/proc/" + pid + "/ns/user"));
