@@ -119,7 +119,7 @@ public final class QuotaCommand {
     @Command(
             name = "set",
             description = {
-                "Sets a quota, or replaces both limits of one. Mounts obey it at once.",
+                "Sets a quota. A limit that is not named stays. Mounts obey it at once.",
                 "A limit may be below what is used already."
             })
     static final class SetOne implements Callable<Integer> {
@@ -139,14 +139,28 @@ public final class QuotaCommand {
                 description = "Number of files, directories and symbolic links.")
         @Nullable Long files;
 
+        @Option(names = "--no-size", description = "Removes the limit on the size.")
+        boolean noSize;
+
+        @Option(names = "--no-files", description = "Removes the limit on the number of files.")
+        boolean noFiles;
+
         @Override
         public Integer call() throws Exception {
-            if (files == null ? size == 0 : files < 1) {
+            if ((noSize && size != 0) || (noFiles && files != null)) {
+                throw new CliException(ExitCode.USAGE, "a limit cannot be both set and removed");
+            }
+            if (files == null ? size == 0 && !noSize && !noFiles : files < 1) {
                 throw new CliException(
                         ExitCode.USAGE, "a quota needs --size, or --files of 1 or more");
             }
             SetQuotaRequest request =
-                    target.request().setSize(size).setFiles(files == null ? 0 : files).build();
+                    target.request()
+                            .setSize(size)
+                            .setFiles(files == null ? 0 : files)
+                            .setKeepsSize(!noSize)
+                            .setKeepsFiles(!noFiles)
+                            .build();
             target.send(admin, request);
             return ExitCode.OK;
         }

@@ -4,6 +4,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
@@ -48,11 +49,15 @@ public final class MountQuotas {
     private final UnsentUsage unsent;
     private final QuotaReservations rooms;
 
-    public MountQuotas(MetadataSession session, InodeReader reader, UnsentUsage unsent) {
+    public MountQuotas(
+            MetadataSession session,
+            InodeReader reader,
+            UnsentUsage unsent,
+            Function<InodeId, String> paths) {
         this.session = session;
         this.reader = reader;
         this.unsent = unsent;
-        this.rooms = new QuotaReservations(session, unsent);
+        this.rooms = new QuotaReservations(session, unsent, paths);
         session.news().onQuotaChange(rooms::onQuotaChange);
     }
 

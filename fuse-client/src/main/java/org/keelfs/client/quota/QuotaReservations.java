@@ -6,6 +6,7 @@ import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -49,6 +50,7 @@ final class QuotaReservations {
     final QuotaLedger ledger = new QuotaLedger();
     private final MetadataSession session;
     private final UnsentUsage unsent;
+    private final Function<InodeId, String> paths;
     private final AtomicBoolean sendingAhead = new AtomicBoolean();
 
     /** The inode that this mount has last moved to other quotas, or null. */
@@ -63,7 +65,9 @@ final class QuotaReservations {
         List<Room> rooms(boolean anew);
     }
 
-    QuotaReservations(MetadataSession session, UnsentUsage unsent) {
+    QuotaReservations(
+            MetadataSession session, UnsentUsage unsent, Function<InodeId, String> paths) {
+        this.paths = paths;
         this.session = session;
         this.unsent = unsent;
     }
@@ -119,6 +123,14 @@ final class QuotaReservations {
 
     private RoomReply call(RoomRequest.Builder request) {
         return session.call(Rpcs.ROOM, id -> request.setSession(id).build());
+    }
+
+    private String describe(QuotaAccount account) {
+        String path =
+                account.kind() == QuotaAccount.Kind.DIRECTORY
+                        ? paths.apply(new InodeId(account.id()))
+                        : "";
+        return path.startsWith("/") ? path : account.describe();
     }
 
     /** Reserves the amount, or throws EDQUOT. */
@@ -191,8 +203,7 @@ final class QuotaReservations {
                     && hasFreed
                     && (round >= ROUNDS_MAX || ledger.surelyLacks(lacking, amount))) {
                 throw new FsException(
-                        Errno.EDQUOT,
-                        "the quota of " + lacking.account.describe() + " is exceeded");
+                        Errno.EDQUOT, "the quota of " + describe(lacking.account) + " is exceeded");
             }
             hasFreed = lacking != null;
             send(amount.blocks() > 0 && ledger.hasUnsentBlocks(rooms), hasFreed);

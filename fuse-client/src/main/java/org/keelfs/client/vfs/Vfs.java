@@ -138,7 +138,10 @@ public final class Vfs implements FileSystem {
         this.kept = new UnlinkGrace(states, pins);
         this.quotas =
                 new MountQuotas(
-                        session, reader, new UnsentUsage(writer, data, states, sizes, kept));
+                        session,
+                        reader,
+                        new UnsentUsage(writer, data, states, sizes, kept),
+                        cache::path);
         this.guard = new LossGuard(fileLocks.events());
         var parts = new VfsParts(leases, writer, cache, data, states, reader, pins, quotas, guard);
         this.accessTimes =

@@ -1,6 +1,7 @@
 package org.keelfs.metadata.quota;
 
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.access.QuotaBound;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -42,17 +43,17 @@ public record SetQuotaTransaction(SetQuotaRequest request) implements Transactio
                     exists || usage.quotas().size() < QuotaRow.COUNT_MAX,
                     Errno.ENOSPC,
                     "a cluster has up to " + QuotaRow.COUNT_MAX + " quotas");
-            usage.putQuota(new QuotaRow(account, limit(), usage.sum(account).capped()));
+            usage.putQuota(
+                    new QuotaRow(
+                            account, limit(usage.quota(account)), usage.sum(account).capped()));
             QuotaBound.countSessions(tables, account.volume());
         }
         return account;
     }
 
-    private Usage limit() {
+    private Usage limit(@Nullable QuotaRow old) {
         long bytes = request.getSize();
         long files = request.getFiles();
-        FsException.require(
-                bytes != 0 || files != 0, Errno.EINVAL, "a quota needs --size or --files");
         FsException.require(
                 bytes == 0 || (bytes >= Usage.BLOCK_BYTES && bytes <= BYTES_MAX),
                 Errno.EINVAL,
@@ -61,9 +62,18 @@ public record SetQuotaTransaction(SetQuotaRequest request) implements Transactio
                 files >= 0 && files <= FILES_MAX,
                 Errno.EINVAL,
                 "the files of a quota are from 1 to " + FILES_MAX);
-        return new Usage(
-                bytes == 0 ? Usage.NO_LIMIT : bytes / Usage.BLOCK_BYTES,
-                files == 0 ? Usage.NO_LIMIT : files);
+        Usage before = old == null ? Usage.UNLIMITED : old.limit();
+        long otherBlocks = request.getKeepsSize() ? before.blocks() : Usage.NO_LIMIT;
+        long otherFiles = request.getKeepsFiles() ? before.files() : Usage.NO_LIMIT;
+        var limit =
+                new Usage(
+                        bytes == 0 ? otherBlocks : bytes / Usage.BLOCK_BYTES,
+                        files == 0 ? otherFiles : files);
+        FsException.require(
+                !limit.equals(Usage.UNLIMITED),
+                Errno.EINVAL,
+                "a quota needs --size or --files; `quota remove` ends it");
+        return limit;
     }
 
     private QuotaAccount account(Tables tables) {
