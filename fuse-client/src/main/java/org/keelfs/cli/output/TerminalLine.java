@@ -55,6 +55,7 @@ public final class TerminalLine implements ProgressLine {
      * @param done smaller than before: something new has begun
      * @param total 0 if unknown
      */
+    @Override
     public void show(long done, long total, String text) {
         long nowNs = System.nanoTime();
         if (done < lastDone || sinceNs == 0) {

@@ -9,15 +9,19 @@ import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Objects;
+import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Plural;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.CliException;
@@ -26,7 +30,9 @@ import org.keelfs.cli.output.TerminalLine;
 import org.keelfs.cli.session.VolumePath;
 import org.keelfs.cli.session.VolumeSession;
 import org.keelfs.client.mount.VolumeSnapshots;
+import org.keelfs.client.transfer.FileComparison;
 import org.keelfs.client.transfer.RestoreOptions;
+import org.keelfs.client.transfer.RestorePreview;
 import org.keelfs.client.transfer.TransferReport;
 import org.keelfs.client.transfer.TreeRestore;
 import org.keelfs.client.volume.EntryPath;
@@ -81,6 +87,12 @@ public final class RestorePathCommand implements Callable<Integer> {
     @Option(names = "--force", description = "Without the role root: overwrite files that differ.")
     boolean force;
 
+    @Option(
+            names = {"-n", "--dry-run"},
+            description =
+                    "List what would be created, overwritten and removed, and change nothing.")
+    boolean dryRun;
+
     @Override
     public Integer call() throws IOException {
         VolumePath source = VolumePath.parse(path);
@@ -104,28 +116,83 @@ public final class RestorePathCommand implements Callable<Integer> {
             requireSameCluster(source, root);
             Volume old = live.below(root.inode());
             boolean exists = check(old, source, live, target);
-            SnapshotValue undo =
-                    snapshots.getMayManage() ? takeUndo(session, target, exists) : null;
-            try (var restore =
-                    new TreeRestore(
-                            session.stack(),
-                            old,
-                            new RestoreOptions(
-                                    snapshot,
-                                    EntryPath.of(source.names()),
-                                    EntryPath.of(target.names()),
-                                    undo,
-                                    force),
-                            report,
-                            workers())) {
-                restore.run();
-            } finally {
-                report.end();
+            EntryPath then = EntryPath.of(source.names());
+            if (dryRun) {
+                var preview = new DryRun(target, snapshots.getMayManage() || force);
+                new RestorePreview(
+                                new FileComparison(live, session.chunkMaps()),
+                                snapshots.getMayManage() && source.equals(target),
+                                preview::print)
+                        .run(old.get(then), EntryPath.of(target.names()), report);
+                preview.printSummary();
+            } else {
+                SnapshotValue undo =
+                        snapshots.getMayManage() ? takeUndo(session, target, exists) : null;
+                restore(
+                        session,
+                        old,
+                        new RestoreOptions(
+                                snapshot, then, EntryPath.of(target.names()), undo, force),
+                        report);
             }
-            session.sync();
         }
         report.requireComplete();
         return ExitCode.OK;
+    }
+
+    private void restore(
+            VolumeSession session, Volume old, RestoreOptions order, TransferReport report) {
+        var restore = new TreeRestore(session.stack(), old, order, report, workers());
+        try (restore) {
+            restore.run();
+        } finally {
+            report.end();
+            if (restore.removed() > 0 && order.undo() instanceof SnapshotValue undo) {
+                System.err.println(
+                        Printable.of(
+                                "Removed %s that the snapshot %s lacks; see .snapshots/%s"
+                                        .formatted(
+                                                Plural.of(restore.removed(), "entry", "entries"),
+                                                from,
+                                                undo.getName())));
+            }
+        }
+        session.sync();
+    }
+
+    /** The output of {@code --dry-run}. */
+    private static final class DryRun {
+        private final VolumePath target;
+        private final boolean overwrites;
+        private final Map<String, Long> counts = new TreeMap<>();
+
+        DryRun(VolumePath target, boolean overwrites) {
+            this.target = target;
+            this.overwrites = overwrites;
+        }
+
+        void print(RestorePreview.Effect effect, EntryPath path) {
+            String verb =
+                    effect == RestorePreview.Effect.OVERWRITE && !overwrites
+                            ? "skip"
+                            : effect.name().toLowerCase(Locale.ROOT);
+            counts.merge(verb, 1L, Long::sum);
+            System.out.println(
+                    Printable.of(
+                            verb
+                                    + " "
+                                    + target.show(
+                                            path.steps().stream().map(EntryPath::name).toList())));
+        }
+
+        void printSummary() {
+            System.err.println(
+                    counts.isEmpty()
+                            ? "Nothing differs"
+                            : counts.entrySet().stream()
+                                    .map(each -> each.getKey() + " " + each.getValue())
+                                    .collect(Collectors.joining(", ", "A restore would ", "")));
+        }
     }
 
     private static ExecutorService workers() {

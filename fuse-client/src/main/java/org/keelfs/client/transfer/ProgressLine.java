@@ -8,6 +8,9 @@ public interface ProgressLine {
     /** Replaces the line. */
     void show(String line);
 
+    /** Replaces the line by a bar and a text. */
+    void show(long done, long total, String text);
+
     /** Replaces the line for the last time. */
     void end(String line);
 }

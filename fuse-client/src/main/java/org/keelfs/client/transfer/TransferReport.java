@@ -8,6 +8,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
 import org.keelfs.base.Printable;
 import org.keelfs.client.volume.EntryPath;
+import org.keelfs.client.volume.TreeWalk;
 import org.keelfs.report.Units;
 
 /**
@@ -16,6 +17,7 @@ import org.keelfs.report.Units;
  */
 public final class TransferReport {
     private static final long REDRAW_NS = 200_000_000;
+    private static final int COUNT_STEP = 1_000;
 
     /** These errors concern one entry. All others would hit the next entries too. */
     private static final Set<Errno> OF_ONE_ENTRY =
@@ -43,6 +45,9 @@ public final class TransferReport {
     private long entries;
     private long bytes;
     private long failures;
+
+    /** 0: unknown. */
+    private long totalEntries;
 
     /**
      * @param messages gets a line for each warning, and for each entry that is left out
@@ -74,7 +79,11 @@ public final class TransferReport {
         long nowNs = System.nanoTime();
         if (line.isShown() && nowNs - drawnNs >= REDRAW_NS) {
             drawnNs = nowNs;
-            line.show(text());
+            if (totalEntries == 0) {
+                line.show(text());
+            } else {
+                line.show(entries, totalEntries, text());
+            }
         }
     }
 
@@ -93,6 +102,28 @@ public final class TransferReport {
             throw at(path, failure);
         }
         onLeftOut(path, reason(failure));
+    }
+
+    /** Runs the step of one entry, and passes its failure to {@link #onFailure}. */
+    void attempt(EntryPath path, Runnable step) {
+        try {
+            step.run();
+        } catch (FsException e) {
+            onFailure(path, e);
+        }
+    }
+
+    /** Counts a tree for the progress bar, if anybody sees it. */
+    void count(TreeWalk walk) {
+        long count = 0;
+        while (line.isShown() && walk.next() != null) {
+            if (++count % COUNT_STEP == 0) {
+                line.show("counting: " + count + " entries");
+            }
+        }
+        synchronized (this) {
+            totalEntries = count;
+        }
     }
 
     synchronized void onLeftOut(Object path, String why) {
@@ -122,7 +153,9 @@ public final class TransferReport {
         double seconds = Math.max(1, System.nanoTime() - startNs) / 1e9;
         return "%s, %s, %s/s"
                 .formatted(
-                        Plural.of(entries, "entry", "entries"),
+                        totalEntries == 0
+                                ? Plural.of(entries, "entry", "entries")
+                                : entries + " of " + Plural.of(totalEntries, "entry", "entries"),
                         Units.bytes(bytes),
                         Units.bytes((long) (bytes / seconds)));
     }

@@ -52,6 +52,8 @@ public final class TreeRestore implements AutoCloseable {
     /** The old files with several names. They come last, when all their names are known. */
     private final Map<InodeId, List<LiveName>> links = new LinkedHashMap<>();
 
+    private long removed;
+
     private record DirectoryPair(Attributes old, InodeId live, EntryPath path) {}
 
     /**
@@ -77,10 +79,12 @@ public final class TreeRestore implements AutoCloseable {
     public void run() {
         Attributes top = old.get(order.path());
         EntryPath to = order.to();
+        report.count(old.walk(top, (_, _) -> {}));
         if (order.removes() && top.isDirectory() && live.find(to) != null) {
             renameBack();
         }
         if (to.isTop()) {
+            report.onCopied(1, 0);
             enter(new DirectoryPair(top, InodeId.ROOT, to));
         } else {
             var name =
@@ -89,11 +93,11 @@ public final class TreeRestore implements AutoCloseable {
                                     ? directoryAt(to.parent())
                                     : live.directory(to.parent()),
                             to);
-            attempt(to, () -> visit(top, name));
+            report.attempt(to, () -> visit(top, name));
         }
         while (!unlisted.isEmpty()) {
             DirectoryPair next = unlisted.pop();
-            attempt(next.path(), () -> list(next));
+            report.attempt(next.path(), () -> list(next));
         }
         links.forEach(
                 (inode, names) ->
@@ -103,7 +107,7 @@ public final class TreeRestore implements AutoCloseable {
         awaitAllBut(0);
         List.copyOf(directories.values())
                 .reversed()
-                .forEach(each -> attempt(each.path(), () -> finish(each)));
+                .forEach(each -> report.attempt(each.path(), () -> finish(each)));
         requireSnapshots();
     }
 
@@ -162,9 +166,10 @@ public final class TreeRestore implements AutoCloseable {
     }
 
     private void visit(Attributes then, LiveName name) {
-        report.onCopied(1, then.isRegular() ? then.size() : 0);
+
         Attributes now = files.find(name);
         if (then.isDirectory()) {
+            report.onCopied(1, 0);
             live.files().access(live.call(), then.inode(), Modes.READ | Modes.EXECUTE);
             if (now != null && !now.isDirectory()) {
                 files.requireMayRemove(now);
@@ -189,6 +194,7 @@ public final class TreeRestore implements AutoCloseable {
                     name.path(),
                     () -> {
                         var _ = files.restore(then, name);
+                        report.onCopied(1, then.isRegular() ? then.size() : 0);
                     });
         }
     }
@@ -213,7 +219,7 @@ public final class TreeRestore implements AutoCloseable {
                 then,
                 name -> {
                     EntryPath path = pair.path().child(name);
-                    attempt(
+                    report.attempt(
                             path,
                             () -> {
                                 Attributes file = old.find(then, name);
@@ -236,7 +242,7 @@ public final class TreeRestore implements AutoCloseable {
         var emptied = new ArrayDeque<LiveName>();
         while (!open.isEmpty()) {
             LiveName name = open.pop();
-            attempt(
+            report.attempt(
                     name.path(),
                     () -> {
                         if (files.find(name) instanceof Attributes now) {
@@ -252,16 +258,22 @@ public final class TreeRestore implements AutoCloseable {
                                                                 name.path().child(child))));
                             } else {
                                 client.vfs().prefetcher().beforeChange(live.call(), now.inode());
-                                live.remove(name.parent(), name.path().name(), false);
+                                unlink(name, false);
                             }
                         }
                     });
         }
-        emptied.forEach(
-                name ->
-                        attempt(
-                                name.path(),
-                                () -> live.remove(name.parent(), name.path().name(), true)));
+        emptied.forEach(name -> report.attempt(name.path(), () -> unlink(name, true)));
+    }
+
+    private void unlink(LiveName name, boolean isDirectory) {
+        live.remove(name.parent(), name.path().name(), isDirectory);
+        removed++;
+    }
+
+    /** The number of files and directories that were removed because the snapshot lacks them. */
+    public long removed() {
+        return removed;
     }
 
     /** A name that still has the inode comes first. */
@@ -278,7 +290,8 @@ public final class TreeRestore implements AutoCloseable {
             names.forEach(name -> report.onFailure(name.path(), e));
             return;
         }
-        names.forEach(name -> attempt(name.path(), () -> files.link(inode, name)));
+        names.forEach(name -> report.attempt(name.path(), () -> files.link(inode, name)));
+        report.onCopied(names.size(), then.isRegular() ? then.size() : 0);
     }
 
     private void finish(DirectoryPair pair) {
@@ -305,17 +318,9 @@ public final class TreeRestore implements AutoCloseable {
                                                 + " was deleted meanwhile"));
     }
 
-    private void attempt(EntryPath path, Runnable step) {
-        try {
-            step.run();
-        } catch (FsException e) {
-            report.onFailure(path, e);
-        }
-    }
-
     private void start(EntryPath path, Runnable step) {
         awaitAllBut(WAITING_MAX);
-        pending.add(CompletableFuture.runAsync(() -> attempt(path, step), workers));
+        pending.add(CompletableFuture.runAsync(() -> report.attempt(path, step), workers));
     }
 
     private void awaitAllBut(int count) {

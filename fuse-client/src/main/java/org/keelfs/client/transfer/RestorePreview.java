@@ -1,0 +1,102 @@
+package org.keelfs.client.transfer;
+
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.Objects;
+import java.util.TreeSet;
+import java.util.function.BiConsumer;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.client.volume.EntryPath;
+import org.keelfs.client.volume.Volume;
+import org.keelfs.model.Attributes;
+import org.keelfs.model.Name;
+
+/**
+ * Compares a tree of a snapshot with its target, name by name, and changes nothing. Used by one
+ * thread.
+ */
+public final class RestorePreview {
+    /**
+     * What a restore does to a name. A file that is renamed back has one removal and one creation.
+     */
+    public enum Effect {
+        CREATE,
+        OVERWRITE,
+        REMOVE
+    }
+
+    private record Pair(@Nullable Attributes then, @Nullable Attributes now, EntryPath path) {}
+
+    private final Volume tree;
+    private final FileComparison comparison;
+    private final boolean removes;
+    private final Deque<Pair> unlisted = new ArrayDeque<>();
+    private final BiConsumer<Effect, EntryPath> effects;
+
+    /**
+     * @param removes whether names go that the snapshot lacks
+     * @param effects gets the paths in the live volume
+     */
+    public RestorePreview(
+            FileComparison comparison, boolean removes, BiConsumer<Effect, EntryPath> effects) {
+        this.tree = comparison.tree();
+        this.comparison = comparison;
+        this.removes = removes;
+        this.effects = effects;
+    }
+
+    /** Reports each entry that cannot be compared, and goes on. */
+    public void run(Attributes then, EntryPath to, TransferReport report) {
+        visit(new Pair(then, tree.find(to), to));
+        while (!unlisted.isEmpty()) {
+            Pair directory = unlisted.pop();
+            report.attempt(directory.path, () -> list(directory, report));
+        }
+    }
+
+    private void list(Pair directory, TransferReport report) {
+        var names = new TreeSet<Name>();
+        Stream.of(directory.then, removes ? directory.now : null)
+                .filter(Objects::nonNull)
+                .filter(Attributes::isDirectory)
+                .forEach(each -> tree.list(each.inode()).forEachRemaining(names::add));
+        for (Name name : names) {
+            EntryPath path = directory.path.child(name);
+            report.attempt(
+                    path,
+                    () ->
+                            visit(
+                                    new Pair(
+                                            child(directory.then, name),
+                                            child(directory.now, name),
+                                            path)));
+        }
+    }
+
+    private @Nullable Attributes child(@Nullable Attributes parent, Name name) {
+        return parent != null && parent.isDirectory() ? tree.find(parent.inode(), name) : null;
+    }
+
+    private void visit(Pair pair) {
+        Attributes then = pair.then;
+        Attributes now = pair.now;
+        if (then != null && now != null) {
+            boolean isSame =
+                    (then.isDirectory() && now.isDirectory())
+                            || comparison.hasSameContents(
+                                    then, now, FileRestore.COMPARED_BYTES_MAX);
+            if (!isSame
+                    || !(then.isDirectory()
+                            ? FileComparison.hasSameRights(then, now)
+                            : comparison.hasSameAttributes(then, now))) {
+                effects.accept(Effect.OVERWRITE, pair.path);
+            }
+        } else if (then != null || now != null) {
+            effects.accept(now == null ? Effect.CREATE : Effect.REMOVE, pair.path);
+        }
+        if ((then != null && then.isDirectory()) || (now != null && now.isDirectory())) {
+            unlisted.push(pair);
+        }
+    }
+}
