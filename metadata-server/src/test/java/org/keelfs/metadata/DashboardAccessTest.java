@@ -1,6 +1,7 @@
 package org.keelfs.metadata;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -201,5 +202,15 @@ final class DashboardAccessTest {
         String later = get("/packs", cookie);
         assertHas("\"chunks\":4", later);
         assertFalse(later.contains("interrupted"), later);
+    }
+
+    @Test
+    void aKilledPackerIsInterrupted() throws IOException {
+        String cookie = logIn();
+        TestServer.Mount packer = server.mount("a");
+        var renewal = RenewRequest.newBuilder().setSession(packer.session).setReport(run(1, false));
+        var _ = packer.ask(RpcMethod.RENEW, renewal.build(), RenewReply.parser());
+        packer.client.close();
+        await().untilAsserted(() -> assertHas("\"state\":\"interrupted\"", get("/packs", cookie)));
     }
 }

@@ -8,6 +8,7 @@ import org.keelfs.base.Plural;
 import org.keelfs.base.Poll;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.InterruptNotice;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.TerminalLine;
 import org.keelfs.cli.session.AdminOptions;
@@ -200,7 +201,11 @@ public class NodeCommand {
     private static NodeReply empty(Target target, ChangeNodeRequest.Builder request)
             throws Exception {
         var line = new TerminalLine();
-        try (var server = target.admin.connect()) {
+        try (var server = target.admin.connect();
+                var _ =
+                        new InterruptNotice(
+                                "the drain goes on; run this command again to follow it, or end it with `keelfs node drain --stop`",
+                                Duration.ZERO)) {
             var reply = server.changeNode(request.build());
             long total = reply.getChunks();
             String shown = "";

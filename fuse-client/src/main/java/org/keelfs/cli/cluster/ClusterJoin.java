@@ -6,6 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.cert.CertificateEncodingException;
 import java.security.cert.X509Certificate;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -19,6 +20,7 @@ import org.keelfs.cli.host.Services;
 import org.keelfs.cli.host.ThisHost;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.InterruptNotice;
 import org.keelfs.join.JoinToken;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.pki.KeyRequest;
@@ -41,6 +43,8 @@ import picocli.CommandLine.Parameters;
             "`keelfs cluster invite` prints the token. It works once."
         })
 final class ClusterJoin implements Callable<Integer> {
+    /** The request uses the token up. After Ctrl-C its answer has this time to reach the disk. */
+    private static final Duration CERTIFICATE_GRACE = Duration.ofMinutes(1);
 
     @Mixin ClusterCommand.Options options = new ClusterCommand.Options();
 
@@ -140,7 +144,11 @@ final class ClusterJoin implements Callable<Integer> {
             throws IOException, InterruptedException {
         // This may fail, for example without root. So it runs before the token is used up.
         files.prepare();
-        try (var _ = files.lock()) {
+        try (var _ = files.lock();
+                var _ =
+                        new InterruptNotice(
+                                "waiting for the certificates; run the same command again to finish the join",
+                                CERTIFICATE_GRACE)) {
             List<Path> fresh = new ArrayList<>();
             for (Path disk : options.disks) {
                 if (files.nodeOn(disk) == null) {

@@ -37,7 +37,7 @@ import picocli.CommandLine.Parameters;
         description =
                 "Copies a file into a volume, without a mount. It appears atomically when all of"
                         + " it is durable, and replaces an older file. Missing directories are"
-                        + " made, and stay after a failure.")
+                        + " made with it.")
 public final class PutCommand implements Callable<Integer> {
     @Mixin VolumeSession.Options options = new VolumeSession.Options();
 

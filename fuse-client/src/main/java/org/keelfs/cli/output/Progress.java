@@ -3,7 +3,7 @@ package org.keelfs.cli.output;
 import java.util.concurrent.TimeUnit;
 import org.keelfs.report.Units;
 
-/** Shows the progress of a copy on a terminal. Used by one thread. */
+/** Shows the progress of a copy on a terminal. Thread-safe. */
 public final class Progress implements AutoCloseable {
     private static final long REDRAW_NS = TimeUnit.MILLISECONDS.toNanos(200);
 
@@ -23,7 +23,7 @@ public final class Progress implements AutoCloseable {
     }
 
     /** Takes the number of bytes copied so far. */
-    public void onCopied(long soFar) {
+    public synchronized void onCopied(long soFar) {
         bytes = soFar;
         long now = System.nanoTime();
         if (now - drawnNs >= REDRAW_NS) {
@@ -32,9 +32,14 @@ public final class Progress implements AutoCloseable {
         }
     }
 
+    /** Takes a number of further bytes. */
+    public synchronized void advance(long more) {
+        onCopied(bytes + more);
+    }
+
     /** The last line stays on the terminal. */
     @Override
-    public void close() {
+    public synchronized void close() {
         line.end(text());
     }
 

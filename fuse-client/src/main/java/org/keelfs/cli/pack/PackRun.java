@@ -6,6 +6,7 @@ import java.util.Objects;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.cli.output.Progress;
@@ -26,9 +27,6 @@ final class PackRun {
     private final Packer packer;
     private final PackRuleSet rules;
     private final PackTally tally;
-
-    /** Sizes of the files whose chunks have all gone to the workers. */
-    private long startedBytes;
 
     /**
      * @param isOmitted whether the tally has this file
@@ -107,6 +105,23 @@ final class PackRun {
     private void start(ColdFile file, PackWorkers workers, Progress progress) {
         long size = file.attributes.size();
         PackOptions options = file.rule.optionsFor(file.path);
+        var skippedBytes = new AtomicLong(size);
+        LongConsumer startChunk =
+                index -> {
+                    long rest = size - index * packer.chunkBytes();
+                    // Otherwise each run would open the short last chunk of each file again.
+                    if (rest >= options.bytesMin()) {
+                        long bytes = Math.min(rest, packer.chunkBytes());
+                        skippedBytes.addAndGet(-bytes);
+                        PackImage image = workers.take();
+                        workers.start(
+                                image,
+                                () -> {
+                                    attempt(file, () -> pack(file, index, options, image));
+                                    progress.advance(bytes);
+                                });
+                    }
+                };
         attempt(
                 file,
                 () -> {
@@ -114,32 +129,10 @@ final class PackRun {
                     if (file.attributes.isSharedDevice() || !session.mayWrite(file.attributes)) {
                         throw new FsException(Errno.EACCES);
                     }
-                    FileWalk.forEachChunk(
-                            session,
-                            packer,
-                            file.attributes,
-                            index -> {
-                                long offset = index * packer.chunkBytes();
-                                // Otherwise each run would open the short last chunk of each file
-                                // again.
-                                if (size - offset >= options.bytesMin()) {
-                                    PackImage image = workers.take();
-                                    workers.start(
-                                            image,
-                                            () ->
-                                                    attempt(
-                                                            file,
-                                                            () ->
-                                                                    pack(
-                                                                            file, index, options,
-                                                                            image)));
-                                    progress.onCopied(startedBytes + offset);
-                                }
-                            });
+                    FileWalk.forEachChunk(session, packer, file.attributes, startChunk);
                 });
         workers.throwFailure();
-        startedBytes += size;
-        progress.onCopied(startedBytes);
+        progress.advance(skippedBytes.get());
     }
 
     private void pack(ColdFile file, long index, PackOptions options, PackImage image) {

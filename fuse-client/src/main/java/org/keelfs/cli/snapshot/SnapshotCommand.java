@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
@@ -173,32 +174,45 @@ public final class SnapshotCommand {
             name = "remove",
             aliases = "delete",
             description =
-                    "Deletes a snapshot, for ever. The server frees its space in steps afterwards.")
+                    "Deletes snapshots, for ever. The server frees their space in steps afterwards.")
     static final class DeleteSnapshot implements Callable<Integer> {
         @Mixin VolumeSession.Options options = new VolumeSession.Options();
 
-        @Parameters(paramLabel = "NAME", description = "Name of the snapshot.")
-        String name = "";
+        @Parameters(
+                arity = "1..*",
+                paramLabel = "NAME",
+                description = "Names of the snapshots. With an unknown name, none is deleted.")
+        List<String> names = new ArrayList<>();
 
         @Override
         public Integer call() throws Exception {
             try (var to = connect(options)) {
-                SnapshotValue found =
-                        to.server().snapshots(to.volume(), false).getSnapshotsList().stream()
-                                .filter(each -> !each.getDeleting() && each.getName().equals(name))
-                                .findAny()
-                                .orElseThrow(
-                                        () ->
-                                                new CliException(
-                                                        ExitCode.NOT_FOUND,
-                                                        "the volume %s has no snapshot '%s'"
-                                                                .formatted(to.volume(), name)));
-                var _ =
-                        to.server()
-                                .changeSnapshots(
-                                        VolumeSnapshots.deletion(found).setVolume(to.volume()));
+                List<SnapshotValue> all =
+                        to.server().snapshots(to.volume(), false).getSnapshotsList();
+                for (SnapshotValue found :
+                        names.stream()
+                                .distinct()
+                                .map(name -> find(all, to.volume(), name))
+                                .toList()) {
+                    var _ =
+                            to.server()
+                                    .changeSnapshots(
+                                            VolumeSnapshots.deletion(found).setVolume(to.volume()));
+                }
             }
             return ExitCode.OK;
+        }
+
+        private static SnapshotValue find(List<SnapshotValue> all, String volume, String name) {
+            return all.stream()
+                    .filter(each -> !each.getDeleting() && each.getName().equals(name))
+                    .findAny()
+                    .orElseThrow(
+                            () ->
+                                    new CliException(
+                                            ExitCode.NOT_FOUND,
+                                            "the volume %s has no snapshot '%s'"
+                                                    .formatted(volume, name)));
         }
     }
 }

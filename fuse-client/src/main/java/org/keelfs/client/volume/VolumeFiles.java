@@ -22,7 +22,6 @@ import org.keelfs.client.pack.PackCheck;
 import org.keelfs.client.pack.Packer;
 import org.keelfs.client.quota.MountQuotas;
 import org.keelfs.model.Attributes;
-import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
@@ -144,15 +143,53 @@ public final class VolumeFiles {
         if (components.isEmpty()) {
             throw new FsException(Errno.EISDIR, path + " is a directory");
         }
-        InodeId parent = makeDirectories(components.subList(0, components.size() - 1), path);
-        Attributes older = volume.lookup(parent, components.getLast());
-        if (older != null && older.isDirectory()) {
+        InodeId parent = InodeId.ROOT;
+        int depth = 0;
+        for (;
+                depth < components.size() - 1
+                        && volume.lookup(parent, components.get(depth)) instanceof Attributes next;
+                depth++) {
+            parent = requireDirectory(next, components.get(depth), path);
+        }
+        List<Name> missing = components.subList(depth, components.size());
+        if (missing.size() == 1
+                && volume.lookup(parent, missing.getFirst()) instanceof Attributes older
+                && older.isDirectory()) {
             throw new FsException(Errno.EISDIR, path + " is a directory");
         }
+        // New directories would pass on the same group and default ACL. So they can come last.
         try (VolumeFile file = volume.createUnnamed(parent, mode)) {
             filler.fill(file);
             file.fsync();
-            name(file.inode(), parent, components.getLast());
+            nameBelow(file.inode(), parent, missing, path);
+        }
+    }
+
+    /**
+     * Makes the directories of a relative path, and names the file. A failure removes them again.
+     */
+    private void nameBelow(InodeId inode, InodeId parent, List<Name> rest, String path) {
+        Name name = rest.getFirst();
+        if (rest.size() == 1) {
+            name(inode, parent, name);
+            return;
+        }
+        boolean isNew = volume.lookup(parent, name) == null;
+        InodeId directory =
+                requireDirectory(
+                        volume.findOrMakeDirectory(parent, name, DIRECTORY_MODE), name, path);
+        try {
+            nameBelow(inode, directory, rest.subList(1, rest.size()), path);
+        } catch (FsException e) {
+            try {
+                if (isNew) {
+                    volume.remove(parent, name, true);
+                    files.fsyncDirectory(call, parent, 0, false);
+                }
+            } catch (FsException later) {
+                e.addSuppressed(later);
+            }
+            throw e;
         }
     }
 
@@ -199,16 +236,10 @@ public final class VolumeFiles {
         }
     }
 
-    private InodeId makeDirectories(List<Name> components, String path) {
-        InodeId at = InodeId.ROOT;
-        for (Name name : components) {
-            Attributes next = volume.findOrMakeDirectory(at, name, DIRECTORY_MODE);
-            if (next.type() != FileType.DIRECTORY) {
-                throw new FsException(Errno.ENOTDIR, path + ": " + name + " is not a directory");
-            }
-            at = next.inode();
-        }
-        return at;
+    private static InodeId requireDirectory(Attributes found, Name name, String path) {
+        FsException.require(
+                found.isDirectory(), Errno.ENOTDIR, path + ": " + name + " is not a directory");
+        return found.inode();
     }
 
     private Attributes resolve(List<Name> components, String path) {

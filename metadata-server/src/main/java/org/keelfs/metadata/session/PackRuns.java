@@ -21,10 +21,10 @@ public final class PackRuns {
     private record LastRun(SessionId session, PackRunStatus status) {}
 
     private final Map<RunOwner, LastRun> runs = BoundedMap.lru(RUNS_MAX);
-    private final Predicate<SessionId> isOpen;
+    private final Predicate<SessionId> isConnected;
 
-    PackRuns(Predicate<SessionId> isOpen) {
-        this.isOpen = isOpen;
+    PackRuns(Predicate<SessionId> isConnected) {
+        this.isConnected = isConnected;
     }
 
     /**
@@ -50,7 +50,11 @@ public final class PackRuns {
         return runs.entrySet().stream()
                 .filter(each -> each.getKey().volume == volume)
                 .map(Map.Entry::getValue)
-                .map(run -> run.status.toBuilder().setSessionOpen(isOpen.test(run.session)).build())
+                .map(
+                        run ->
+                                run.status.toBuilder()
+                                        .setSessionOpen(isConnected.test(run.session))
+                                        .build())
                 .toList();
     }
 }

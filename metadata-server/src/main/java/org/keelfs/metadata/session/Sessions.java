@@ -26,7 +26,8 @@ public final class Sessions {
 
     private final Map<SessionId, Session> open = new LinkedHashMap<>();
     private final Set<RpcPeer> watched = new HashSet<>();
-    private final PackRuns packRuns = new PackRuns(open::containsKey);
+    private final PackRuns packRuns =
+            new PackRuns(id -> open.get(id) instanceof Session session && session.peer() != null);
 
     /** Open sessions and those that are being opened, by the subject of their certificate. */
     private final FairBudget slots;
