@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -67,7 +68,7 @@ public final class MountTable {
     /**
      * A mount of Keelfs.
      *
-     * @param root the directory of the volume that it shows: "/" unless it is a bind mount
+     * @param root the directory of the volume that it shows
      */
     public record VolumeMount(Path point, String volume, Path root) {}
 
@@ -81,13 +82,9 @@ public final class MountTable {
             if (path.startsWith(point) && point.startsWith(deepest)) {
                 String[] kind = line.substring(line.indexOf(" - ") + 3).split(" ", 3);
                 deepest = point;
-                found =
-                        isKeelfs(kind[0])
-                                ? new VolumeMount(
-                                        point,
-                                        unescape(kind[1]).replaceFirst("^keelfs:", ""),
-                                        Path.of(unescape(fields[3])))
-                                : null;
+                String[] source = unescape(kind[1]).replaceFirst("^keelfs:", "").split(":/", 2);
+                Path root = Path.of("/", source.length > 1 ? source[1] : "", unescape(fields[3]));
+                found = isKeelfs(kind[0]) ? new VolumeMount(point, source[0], root) : null;
             }
         }
         return found;
@@ -101,11 +98,18 @@ public final class MountTable {
                 .replace("\\134", "\\");
     }
 
-    /** The process that serves a mount, found by its command line. */
+    /**
+     * The process that serves a mount, found by its command line. A process that has a successor
+     * does not count.
+     */
     public static Optional<ProcessHandle> processOf(Path mountPoint) {
         return ProcessHandle.allProcesses()
                 .filter(process -> process.pid() != ProcessHandle.current().pid())
                 .filter(process -> serves(procOf(process), mountPoint))
+                .filter(
+                        process ->
+                                openFiles(process)
+                                        .noneMatch(file -> file.endsWith("mount.lock (deleted)")))
                 .findFirst();
     }
 
@@ -132,12 +136,61 @@ public final class MountTable {
 
     /** The state directory of a mount's process, found by its open lock file. */
     public static Optional<Path> stateDirOf(ProcessHandle process) {
-        return Stream.ofNullable(procOf(process).resolve("fd").toFile().listFiles())
-                .flatMap(Arrays::stream)
-                .flatMap(link -> Stream.ofNullable(target(link.toPath())))
+        return openFiles(process)
                 .filter(file -> file.endsWith("mount.lock"))
                 .findFirst()
                 .map(Path::getParent);
+    }
+
+    /** Whether the kernel can still send requests to a mount's process. */
+    public static boolean isConnected(ProcessHandle process) {
+        return openFiles(process).anyMatch(Path.of("/dev/fuse")::equals);
+    }
+
+    private static Stream<Path> openFiles(ProcessHandle process) {
+        return Stream.ofNullable(procOf(process).resolve("fd").toFile().listFiles())
+                .flatMap(Arrays::stream)
+                .flatMap(link -> Stream.ofNullable(target(link.toPath())));
+    }
+
+    /**
+     * A place at which a process sees a file system.
+     *
+     * @param point in the mount namespace of the process
+     */
+    public record Holder(long pid, Path point) {
+        /** The same place for this process, if it may inspect the other one. */
+        public Path path() {
+            return Path.of("/proc/" + pid + "/root" + point);
+        }
+    }
+
+    /**
+     * The mounts of a file system in all mount namespaces with a visible process. Each is named
+     * once.
+     *
+     * @param device as "major:minor"
+     */
+    public static List<Holder> holdersOf(String device) {
+        var byMountId = new LinkedHashMap<String, Holder>();
+        for (ProcessHandle process : ProcessHandle.allProcesses().toList()) {
+            for (String line : mountsOf(process)) {
+                String[] fields = line.split(" ", 6);
+                if (fields[2].equals(device)) {
+                    byMountId.putIfAbsent(
+                            fields[0], new Holder(process.pid(), Path.of(unescape(fields[4]))));
+                }
+            }
+        }
+        return List.copyOf(byMountId.values());
+    }
+
+    private static List<String> mountsOf(ProcessHandle process) {
+        try {
+            return Files.readAllLines(procOf(process).resolve("mountinfo"));
+        } catch (IOException _) {
+            return List.of(); // The process has ended.
+        }
     }
 
     /** Whether this is the type of a mount of Keelfs. The option syncfs gives it the second one. */

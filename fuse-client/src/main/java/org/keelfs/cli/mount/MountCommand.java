@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Printable;
@@ -43,8 +44,10 @@ public final class MountCommand implements Callable<Integer> {
     /** The limit of Linux (path_resolution(7)). */
     private static final int LINKS_MAX = 40;
 
-    @Parameters(paramLabel = "VOLUME", description = "Name of the volume.")
-    String volume = "";
+    @Parameters(
+            paramLabel = "VOLUME",
+            description = "Name of the volume, or VOLUME:/PATH for one of its directories.")
+    String source = "";
 
     @Parameters(paramLabel = "DIR", description = "An existing directory.")
     Path directory = Path.of("");
@@ -86,11 +89,14 @@ public final class MountCommand implements Callable<Integer> {
         concluded.applyMemoryLimits();
         openAllJars();
         BootWaits.awaitClock(concluded.cert());
+        if (!replacesDeadMount) {
+            leaveContainersToOldProcess(mountPoint, concluded.stateDir());
+        }
         return Mount.run(
                 concluded,
                 mountPoint,
                 () -> {
-                    LOG.info("{} is mounted at {}", volume, mountPoint);
+                    LOG.info("{} is mounted at {}", source, mountPoint);
                     if (!concluded.rack().isEmpty()) {
                         LOG.info(
                                 "Reads prefer this host, then the rack {}",
@@ -101,6 +107,19 @@ public final class MountCommand implements Callable<Integer> {
                         exportAgain(mountPoint);
                     }
                 });
+    }
+
+    private static void leaveContainersToOldProcess(Path mountPoint, Path stateDir)
+            throws IOException {
+        ProcessHandle old =
+                MountTable.processOf(mountPoint).filter(MountTable::isConnected).orElse(null);
+        if (old != null
+                && Files.exists(stateDir)
+                && MountTable.stateDirOf(old).equals(Optional.of(stateDir.toRealPath()))
+                && MountTable.typeAt(mountPoint).isEmpty()) {
+            LOG.info("Process {} goes on serving the users of the former mount", old.pid());
+            Mount.takeOver(stateDir);
+        }
     }
 
     private static void exportAgain(Path mountPoint) {
@@ -122,6 +141,8 @@ public final class MountCommand implements Callable<Integer> {
     }
 
     private ClientSettings settings(Path mountPoint) throws IOException {
+        String[] parts = source.split(":", 2);
+        String volume = parts[0];
         InstallPaths paths = InstallPaths.of(dir);
         LoginFiles login = LoginFiles.ofThisUser();
         // Several mounts share a login or client.yaml, and each needs an identity of its own.
@@ -145,6 +166,9 @@ public final class MountCommand implements Callable<Integer> {
             settings = new ClientSettings(config);
         }
         settings.set("volume", volume);
+        if (parts.length > 1) {
+            settings.set("subdir", "/" + parts[1]);
+        }
         options.forEach(settings::setOption);
         return settings;
     }

@@ -6,16 +6,23 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.keelfs.base.Plural;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.client.activity.MountInspector;
+import org.keelfs.client.activity.Processes;
 import org.keelfs.client.mount.Mount;
 import org.keelfs.fuse.kernel.MountPoint;
+import org.keelfs.fuse.kernel.MountQuestions;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -27,6 +34,7 @@ import picocli.CommandLine.Parameters;
         description = {
             "Unmounts, and waits until everything is saved. Fails while a program uses the mount.",
             "After 30 s without progress it names the unsaved files, and ends with exit code 3.",
+            "A container keeps its copy of the mount, and the directory can be mounted again.",
             "A mount whose process is dead is taken away."
         })
 public final class UmountCommand implements Callable<Integer> {
@@ -63,7 +71,15 @@ public final class UmountCommand implements Callable<Integer> {
         }
         Optional<Path> stateDir = MountTable.stateDirOf(process.get());
         if (!force) {
+            String device = Objects.requireNonNull(MountPoint.mountedOn(mountPoint)).device();
+            var holders = new ArrayList<>(MountTable.holdersOf(device));
             unmount(mountPoint, false);
+            // Another file system may get the device number at once.
+            holders.retainAll(MountTable.holdersOf(device));
+            if (!holders.isEmpty()) {
+                leaveTo(holders, process.get());
+                return ExitCode.OK;
+            }
         } else if (!process.get().destroy()) {
             throw new CliException(
                     ExitCode.REFUSED, "the mount at " + directory + " belongs to another user");
@@ -81,12 +97,43 @@ public final class UmountCommand implements Callable<Integer> {
         return ExitCode.OK;
     }
 
+    /** The process will not end now. So it saves everything on request. */
+    private void leaveTo(List<MountTable.Holder> holders, ProcessHandle server)
+            throws InterruptedException {
+        for (MountTable.Holder each : holders) {
+            System.err.println(
+                    Printable.of(
+                            "process %d (%s) still has the mount at %s"
+                                    .formatted(
+                                            each.pid(),
+                                            Processes.program((int) each.pid()),
+                                            each.point())));
+        }
+        System.err.printf(
+                "process %d serves it until the last copy is gone; %s can be mounted again%n",
+                server.pid(), directory);
+        try {
+            var _ =
+                    CompletableFuture.supplyAsync(
+                                    () ->
+                                            MountQuestions.ask(
+                                                    holders.getFirst().path(), MountInspector.SYNC),
+                                    task -> Thread.ofPlatform().daemon().start(task))
+                            .get(END_TIMEOUT_S, TimeUnit.SECONDS);
+        } catch (ExecutionException | TimeoutException _) {
+            throw new CliException(
+                    ExitCode.UNSAVED,
+                    "unmounted, but process "
+                            + server.pid()
+                            + " has not confirmed that everything is saved");
+        }
+    }
+
     /** Without a mount, its process saves everything and ends. */
     private void awaitEnd(ProcessHandle process) throws InterruptedException {
         try {
             process.onExit().get(END_TIMEOUT_S, TimeUnit.SECONDS);
-        } catch (java.util.concurrent.ExecutionException
-                | java.util.concurrent.TimeoutException _) {
+        } catch (ExecutionException | TimeoutException _) {
             throw new CliException(
                     ExitCode.UNSAVED,
                     "process "

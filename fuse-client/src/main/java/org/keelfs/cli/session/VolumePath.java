@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.host.MountTable;
@@ -120,6 +121,12 @@ public record VolumePath(List<Name> names, @Nullable VolumeMount mount) {
         try {
             cluster = MountQuestions.ask(mount.point(), MountInspector.CLUSTER);
         } catch (FsException e) {
+            if (e.errno() == Errno.ENOENT) {
+                throw new CliException(
+                        ExitCode.NOT_FOUND,
+                        "the directory of the mount at %s is no longer %s: give the path in the volume"
+                                .formatted(mount.point(), mount.root()));
+            }
             throw new CliException(
                     ExitCode.USAGE,
                     "the mount at %s does not name its cluster: give --volume %s and the path %s"

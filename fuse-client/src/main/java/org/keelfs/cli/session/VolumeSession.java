@@ -16,6 +16,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
 import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.LoginFiles;
+import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.host.Owner;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
@@ -168,12 +169,16 @@ public final class VolumeSession implements AutoCloseable {
         }
 
         /** The same options for the volume of a path. */
-        public Options of(VolumePath path) {
+        public Options of(VolumePath path) throws IOException {
             var other = new Options();
             other.dir = dir;
             other.config = config;
             other.transport = transport;
             other.volume = path.volume(volume);
+            if (path.mount() instanceof MountTable.VolumeMount mount
+                    && mount.root().getNameCount() > 0) {
+                path.requireCluster(other.hostSettings().ca());
+            }
             return other;
         }
 

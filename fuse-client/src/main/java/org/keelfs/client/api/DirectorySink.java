@@ -1,5 +1,6 @@
 package org.keelfs.client.api;
 
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
@@ -20,4 +21,32 @@ public interface DirectorySink {
      *     asked for
      */
     boolean add(Name name, InodeId inode, FileType type, long nextPosition, @Nullable Entry entry);
+
+    /**
+     * A sink that changes the inode number and the attributes of each entry, and adds it to this
+     * one.
+     */
+    default DirectorySink mapping(UnaryOperator<InodeId> numbers, UnaryOperator<Entry> entries) {
+        return new DirectorySink() {
+            @Override
+            public boolean hasRoom(Name name) {
+                return DirectorySink.this.hasRoom(name);
+            }
+
+            @Override
+            public boolean add(
+                    Name name,
+                    InodeId inode,
+                    FileType type,
+                    long nextPosition,
+                    @Nullable Entry entry) {
+                return DirectorySink.this.add(
+                        name,
+                        numbers.apply(inode),
+                        type,
+                        nextPosition,
+                        entry == null ? null : entries.apply(entry));
+            }
+        };
+    }
 }

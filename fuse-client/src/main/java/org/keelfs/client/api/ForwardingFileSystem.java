@@ -25,69 +25,74 @@ public abstract class ForwardingFileSystem implements FileSystem {
         return call;
     }
 
+    /** The number by which the inner file system knows an inode. */
+    protected InodeId in(InodeId inode) {
+        return inode;
+    }
+
     @Override
     public Entry lookup(Call call, InodeId parent, Name name) {
-        return inner.lookup(admit(call), parent, name);
+        return inner.lookup(admit(call), in(parent), name);
     }
 
     @Override
     public long absenceValidNs(InodeId parent, Name name) {
-        return inner.absenceValidNs(parent, name);
+        return inner.absenceValidNs(in(parent), name);
     }
 
     @Override
     public void forget(InodeId inode, long lookups) {
-        inner.forget(inode, lookups);
+        inner.forget(in(inode), lookups);
     }
 
     @Override
     public AttributesAnswer getAttributes(Call call, InodeId inode) {
-        return inner.getAttributes(admit(call), inode);
+        return inner.getAttributes(admit(call), in(inode));
     }
 
     @Override
     public AttributesAnswer setAttributes(Call call, InodeId inode, AttributeChange change) {
-        return inner.setAttributes(admit(call), inode, change);
+        return inner.setAttributes(admit(call), in(inode), change);
     }
 
     @Override
     public void setInodeFlags(Call call, InodeId inode, int flags) {
-        inner.setInodeFlags(admit(call), inode, flags);
+        inner.setInodeFlags(admit(call), in(inode), flags);
     }
 
     @Override
     public byte[] readLink(Call call, InodeId inode) {
-        return inner.readLink(admit(call), inode);
+        return inner.readLink(admit(call), in(inode));
     }
 
     @Override
     public Entry makeNode(Call call, InodeId parent, Name name, int mode, int rdev) {
-        return inner.makeNode(admit(call), parent, name, mode, rdev);
+        return inner.makeNode(admit(call), in(parent), name, mode, rdev);
     }
 
     @Override
     public Entry makeDirectory(Call call, InodeId parent, Name name, int mode) {
-        return inner.makeDirectory(admit(call), parent, name, mode);
+        return inner.makeDirectory(admit(call), in(parent), name, mode);
     }
 
     @Override
     public Entry symlink(Call call, InodeId parent, Name name, byte[] target) {
-        return inner.symlink(admit(call), parent, name, target);
+        return inner.symlink(admit(call), in(parent), name, target);
     }
 
     @Override
     public Entry link(Call call, InodeId inode, InodeId newParent, Name newName) {
-        return inner.link(admit(call), inode, newParent, newName);
+        return inner.link(admit(call), in(inode), in(newParent), newName);
     }
 
     @Override
     public void unlink(Call call, InodeId parent, Name name) {
-        inner.unlink(admit(call), parent, name);
+        inner.unlink(admit(call), in(parent), name);
     }
 
     @Override
     public void removeDirectory(Call call, InodeId parent, Name name) {
-        inner.removeDirectory(admit(call), parent, name);
+        inner.removeDirectory(admit(call), in(parent), name);
     }
 
     @Override
@@ -98,22 +103,22 @@ public abstract class ForwardingFileSystem implements FileSystem {
             InodeId newParent,
             Name newName,
             int flags) {
-        inner.rename(admit(call), oldParent, oldName, newParent, newName, flags);
+        inner.rename(admit(call), in(oldParent), oldName, in(newParent), newName, flags);
     }
 
     @Override
     public Opened open(Call call, InodeId inode, int flags) {
-        return inner.open(admit(call), inode, flags);
+        return inner.open(admit(call), in(inode), flags);
     }
 
     @Override
     public Created create(Call call, InodeId parent, Name name, int mode, int flags) {
-        return inner.create(admit(call), parent, name, mode, flags);
+        return inner.create(admit(call), in(parent), name, mode, flags);
     }
 
     @Override
     public Created createUnnamed(Call call, InodeId parent, int mode, int flags) {
-        return inner.createUnnamed(admit(call), parent, mode, flags);
+        return inner.createUnnamed(admit(call), in(parent), mode, flags);
     }
 
     @Override
@@ -124,7 +129,7 @@ public abstract class ForwardingFileSystem implements FileSystem {
             long offset,
             ByteBuffer target,
             boolean intoPageCache) {
-        return inner.read(admit(call), inode, handle, offset, target, intoPageCache);
+        return inner.read(admit(call), in(inode), handle, offset, target, intoPageCache);
     }
 
     @Override
@@ -138,39 +143,39 @@ public abstract class ForwardingFileSystem implements FileSystem {
             boolean killSuidGid,
             boolean fromPageCache) {
         return inner.write(
-                admit(call), inode, handle, offset, source, flags, killSuidGid, fromPageCache);
+                admit(call), in(inode), handle, offset, source, flags, killSuidGid, fromPageCache);
     }
 
     @Override
     public void flush(Call call, InodeId inode, long handle, long lockOwner) {
-        inner.flush(call, inode, handle, lockOwner);
+        inner.flush(call, in(inode), handle, lockOwner);
     }
 
     @Override
     public void release(
             Call call, InodeId inode, long handle, long lockOwner, boolean unlockFlock) {
-        inner.release(call, inode, handle, lockOwner, unlockFlock);
+        inner.release(call, in(inode), handle, lockOwner, unlockFlock);
     }
 
     @Override
     public void fsync(Call call, InodeId inode, long handle, boolean dataOnly) {
-        inner.fsync(admit(call), inode, handle, dataOnly);
+        inner.fsync(admit(call), in(inode), handle, dataOnly);
     }
 
     @Override
     public FileLock getLock(Call call, InodeId inode, long handle, long lockOwner, FileLock lock) {
-        return inner.getLock(admit(call), inode, handle, lockOwner, lock);
+        return inner.getLock(admit(call), in(inode), handle, lockOwner, lock);
     }
 
     @Override
     public void setLock(
             Call call, InodeId inode, long handle, long lockOwner, FileLock lock, boolean waits) {
-        inner.setLock(admit(call), inode, handle, lockOwner, lock, waits);
+        inner.setLock(admit(call), in(inode), handle, lockOwner, lock, waits);
     }
 
     @Override
     public Opened openDirectory(Call call, InodeId inode, int flags) {
-        return inner.openDirectory(admit(call), inode, flags);
+        return inner.openDirectory(admit(call), in(inode), flags);
     }
 
     @Override
@@ -181,54 +186,54 @@ public abstract class ForwardingFileSystem implements FileSystem {
             long position,
             boolean plus,
             DirectorySink sink) {
-        inner.readDirectory(admit(call), inode, handle, position, plus, sink);
+        inner.readDirectory(admit(call), in(inode), handle, position, plus, sink);
     }
 
     @Override
     public void releaseDirectory(Call call, InodeId inode, long handle) {
-        inner.releaseDirectory(call, inode, handle);
+        inner.releaseDirectory(call, in(inode), handle);
     }
 
     @Override
     public void fsyncDirectory(Call call, InodeId inode, long handle, boolean dataOnly) {
-        inner.fsyncDirectory(admit(call), inode, handle, dataOnly);
+        inner.fsyncDirectory(admit(call), in(inode), handle, dataOnly);
     }
 
     @Override
     public FileSystemStatistics statfs(Call call, InodeId inode) {
-        return inner.statfs(admit(call), inode);
+        return inner.statfs(admit(call), in(inode));
     }
 
     @Override
     public byte[] getXattr(Call call, InodeId inode, Name name) {
-        return inner.getXattr(admit(call), inode, name);
+        return inner.getXattr(admit(call), in(inode), name);
     }
 
     @Override
     public List<Name> listXattrs(Call call, InodeId inode) {
-        return inner.listXattrs(admit(call), inode);
+        return inner.listXattrs(admit(call), in(inode));
     }
 
     @Override
     public void setXattr(
             Call call, InodeId inode, Name name, byte[] value, int flags, boolean killSgid) {
-        inner.setXattr(admit(call), inode, name, value, flags, killSgid);
+        inner.setXattr(admit(call), in(inode), name, value, flags, killSgid);
     }
 
     @Override
     public void removeXattr(Call call, InodeId inode, Name name) {
-        inner.removeXattr(admit(call), inode, name);
+        inner.removeXattr(admit(call), in(inode), name);
     }
 
     @Override
     public void fallocate(
             Call call, InodeId inode, long handle, int mode, long offset, long length) {
-        inner.fallocate(admit(call), inode, handle, mode, offset, length);
+        inner.fallocate(admit(call), in(inode), handle, mode, offset, length);
     }
 
     @Override
     public long seek(Call call, InodeId inode, long handle, long offset, int whence) {
-        return inner.seek(admit(call), inode, handle, offset, whence);
+        return inner.seek(admit(call), in(inode), handle, offset, whence);
     }
 
     @Override
@@ -243,10 +248,10 @@ public abstract class ForwardingFileSystem implements FileSystem {
             long length) {
         return inner.copyFileRange(
                 admit(call),
-                source,
+                in(source),
                 sourceHandle,
                 sourceOffset,
-                target,
+                in(target),
                 targetHandle,
                 targetOffset,
                 length);
@@ -254,7 +259,7 @@ public abstract class ForwardingFileSystem implements FileSystem {
 
     @Override
     public void access(Call call, InodeId inode, int mask) {
-        inner.access(admit(call), inode, mask);
+        inner.access(admit(call), in(inode), mask);
     }
 
     @Override

@@ -1,14 +1,21 @@
 package org.keelfs.client.kernel;
 
 import java.util.Collection;
+import java.util.function.UnaryOperator;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
 /** Translates inode numbers for the kernel's caches: the kernel knows the root as 1. */
-public record RootedKernelCache(KernelCache kernel, InodeId root) implements KernelCache {
+public record RootedKernelCache(KernelCache kernel, UnaryOperator<InodeId> nodeids)
+        implements KernelCache {
+    /** Only the root changes its number. */
+    public RootedKernelCache(KernelCache kernel, InodeId root) {
+        this(kernel, inode -> inode.equals(root) ? InodeId.ROOT : inode);
+    }
+
     private InodeId out(InodeId inode) {
-        return inode.equals(root) ? InodeId.ROOT : inode;
+        return nodeids.apply(inode);
     }
 
     @Override

@@ -13,6 +13,8 @@ import org.keelfs.base.FsException;
 import org.keelfs.client.activity.Inspector;
 import org.keelfs.client.activity.MountInspector;
 import org.keelfs.client.api.FileSystem;
+import org.keelfs.client.kernel.RootedKernelCache;
+import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.rights.IdMappedFileSystem;
 import org.keelfs.fuse.FuseMount;
 import org.keelfs.fuse.jnr.JnrMount;
@@ -72,7 +74,7 @@ public final class Mount {
         Thread.ofPlatform().daemon().name("keelfs-heap").start(() -> OldGeneration.watch(32));
         var options =
                 new MountOptions(
-                        "keelfs:" + config.volume(),
+                        config.source(),
                         config.allowOther(),
                         config.flags(),
                         config.acl(),
@@ -87,10 +89,12 @@ public final class Mount {
                 config.adapter().equals("jnr")
                         ? JnrMount.prepare(dir, options)
                         : KernelMount.prepare(dir, options);
+        var subtree = new Subtree(config.path());
+        KernelCache kernel = new RootedKernelCache(mount.cache(), subtree::nodeid);
         ClientStack stack =
                 ClientStack.open(
-                        config, ClientKind.DAEMON, dir.toString(), mount.activity(), mount.cache());
-        var lostAndFound = new LostAndFound(stack, mount.cache());
+                        config, ClientKind.DAEMON, dir.toString(), mount.activity(), kernel);
+        var lostAndFound = new LostAndFound(stack, kernel);
         var ended = new CountDownLatch(1);
         var stopping = new AtomicBoolean();
         int[] code = {CLEAN};
@@ -101,7 +105,8 @@ public final class Mount {
         try {
             boolean _ = config.stateDir().resolve(UNSAVED_FILE).toFile().delete();
             lostAndFound.start();
-            mount.start(forKernel(stack.fileSystem(), mount), inspector(stack));
+            mount.start(
+                    forKernel(subtree.open(stack.fileSystem()), mount), inspector(stack, subtree));
             Runtime.getRuntime().addShutdownHook(hook);
             // SIGHUP only opens the log again. CertificateRenewer renews the certificate.
             DaemonProcess.onHangUp(() -> {});
@@ -124,6 +129,14 @@ public final class Mount {
         return code[0];
     }
 
+    /**
+     * Frees a state directory whose process is unmounted, but still serves a container. That
+     * process is not evicted.
+     */
+    public static void takeOver(Path stateDir) throws IOException {
+        MountIdentity.disown(stateDir);
+    }
+
     private static FileSystem forKernel(FileSystem files, FuseMount mount) {
         return files.rights().isPerson()
                 ? new IdMappedFileSystem(
@@ -131,7 +144,7 @@ public final class Mount {
                 : files;
     }
 
-    private static Inspector inspector(ClientStack stack) {
+    private static Inspector inspector(ClientStack stack, Subtree subtree) {
         return new Inspector() {
             @Override
             public byte[] answer(Name question, int uid, int thread) {
@@ -140,6 +153,10 @@ public final class Mount {
                         isOwner || !question.toString().startsWith(MountInspector.TRACE),
                         Errno.EACCES,
                         "not the owner of the mount");
+                if (question.toString().equals(MountInspector.CLUSTER)) {
+                    // The asking command is about to use the path in /proc/mounts.
+                    subtree.requireUnmoved(stack.fileSystem());
+                }
                 if (!question.toString().equals(MountInspector.SYNC)) {
                     return stack.inspector().answer(question, uid, thread);
                 }

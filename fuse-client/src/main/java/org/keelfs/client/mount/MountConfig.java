@@ -3,20 +3,35 @@ package org.keelfs.client.mount;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.EnumSet;
+import java.util.List;
 import java.util.Locale;
 import java.util.Set;
+import java.util.stream.Collectors;
 import org.keelfs.base.Deadlines;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
 import org.keelfs.client.api.AccessRule;
 import org.keelfs.client.data.DataConfig;
 import org.keelfs.client.quorum.RelayMode;
+import org.keelfs.client.volume.VolumeFiles;
 import org.keelfs.config.Setting;
 import org.keelfs.fuse.kernel.MountFlag;
+import org.keelfs.model.Name;
 import org.keelfs.process.HeapLimit;
 import org.keelfs.rpc.TransportKind;
 
 /** Settings of one mount. */
 public record MountConfig(
         @Setting(doc = "Volume to mount") String volume,
+        @Setting(
+                        doc = "Directory of the volume that a mount shows, as in VOLUME:/PATH",
+                        value = "/")
+                String subdir,
+        @Setting(
+                        doc =
+                                "Snapshot that a mount shows, read-only and with the inode numbers of the live files; empty: none",
+                        value = "")
+                String snapshot,
         @Setting(doc = "Host of the metadata server", value = "127.0.0.1") String metadataHost,
         @Setting(doc = "Port of the metadata server", min = 1, max = 65_535) int metadataPort,
         @Setting(doc = "Certificate of the cluster's authority (PEM)") Path ca,
@@ -145,10 +160,31 @@ public record MountConfig(
         HeapLimit.requireFits("inodes-max", inodesMax * INODE_BYTES);
     }
 
+    /** The path of the mounted directory from the root of the volume. */
+    List<Name> path() {
+        FsException.require(
+                !snapshot.matches("(?s)\\.|.*/.*"),
+                Errno.EINVAL,
+                "'" + snapshot + "' is not the name of a snapshot");
+        return VolumeFiles.components(
+                snapshot.isEmpty() ? subdir : Name.SNAPSHOTS + "/" + snapshot + "/" + subdir);
+    }
+
+    /** The source in /proc/mounts: {@code keelfs:VOLUME} or {@code keelfs:VOLUME:/PATH}. */
+    String source() {
+        return "keelfs:"
+                + volume
+                + (path().isEmpty()
+                        ? ""
+                        : path().stream()
+                                .map(Name::toString)
+                                .collect(Collectors.joining("/", ":/", "")));
+    }
+
     /** The options of mount(8) that are on. */
     public Set<MountFlag> flags() {
         var flags = EnumSet.noneOf(MountFlag.class);
-        add(flags, ro, MountFlag.RO);
+        add(flags, ro || path().indexOf(Name.SNAPSHOTS) == 0, MountFlag.RO);
         add(flags, nosuid, MountFlag.NOSUID);
         add(flags, nodev, MountFlag.NODEV);
         add(flags, noexec, MountFlag.NOEXEC);

@@ -54,6 +54,14 @@ final class MountIdentity implements AutoCloseable {
         }
     }
 
+    /** The running process keeps its identity and its session. The next process gets new ones. */
+    static void disown(Path stateDir) throws IOException {
+        // In this order: the next holder of the lock would have the session of the identity
+        // evicted.
+        Files.deleteIfExists(stateDir.resolve("mount.id"));
+        Files.deleteIfExists(stateDir.resolve("mount.lock"));
+    }
+
     private static boolean lock(FileChannel channel) throws IOException {
         try {
             @Nullable FileLock lock = channel.tryLock();

@@ -1,7 +1,7 @@
 package org.keelfs.client.rights;
 
 import java.util.function.IntUnaryOperator;
-import org.jspecify.annotations.Nullable;
+import java.util.function.UnaryOperator;
 import org.keelfs.client.api.AttributeChange;
 import org.keelfs.client.api.AttributesAnswer;
 import org.keelfs.client.api.Call;
@@ -13,7 +13,6 @@ import org.keelfs.client.api.ForwardingFileSystem;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
-import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.namespace.Acl;
@@ -111,27 +110,7 @@ public final class IdMappedFileSystem extends ForwardingFileSystem {
                 handle,
                 position,
                 plus,
-                new DirectorySink() {
-                    @Override
-                    public boolean hasRoom(Name name) {
-                        return sink.hasRoom(name);
-                    }
-
-                    @Override
-                    public boolean add(
-                            Name name,
-                            InodeId child,
-                            FileType type,
-                            long nextPosition,
-                            @Nullable Entry entry) {
-                        return sink.add(
-                                name,
-                                child,
-                                type,
-                                nextPosition,
-                                entry == null ? null : swapped(entry));
-                    }
-                });
+                sink.mapping(UnaryOperator.identity(), this::swapped));
     }
 
     @Override

@@ -40,7 +40,17 @@ final class LoopDevice implements AutoCloseable {
             Path device = attach();
             Path directory = Files.createTempDirectory("keelfs-loop-");
             undo.push(directory.toFile()::delete);
-            undo.push(Files.createSymbolicLink(directory.resolve(name), device).toFile()::delete);
+            Path link = directory.resolve(name);
+            Path at = directory;
+            for (Path part : Path.of(name)) {
+                at = at.resolve(part);
+                undo.push(
+                        (at.equals(link)
+                                                ? Files.createSymbolicLink(link, device)
+                                                : Files.createDirectory(at))
+                                        .toFile()
+                                ::delete);
+            }
             String before = Path.of("").toAbsolutePath().toString();
             int _ = checked(Libc.CALLS.unshare(CLONE_FS), "unshare");
             int _ = checked(Libc.CALLS.chdir(directory.toString()), "chdir");

@@ -2,6 +2,7 @@ package org.keelfs.fuse.kernel;
 
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Objects;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -70,16 +71,24 @@ public abstract class MountLife implements FuseMount {
 
     @Override
     public final void unmount() {
-        if (mounted) {
+        if (isAttached()) {
             Mounting.unmount(dir, false);
         }
     }
 
     @Override
     public final void detach() {
-        if (mounted) {
+        if (isAttached()) {
             Mounting.unmount(dir, true);
         }
+    }
+
+    /**
+     * False if only a container still has this mount. The directory may have a successor by now.
+     */
+    private boolean isAttached() {
+        return mounted
+                && (connection == null || Objects.equals(connection, MountPoint.mountedOn(dir)));
     }
 
     @Override
