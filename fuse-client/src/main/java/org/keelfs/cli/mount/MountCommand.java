@@ -124,7 +124,7 @@ public final class MountCommand implements Callable<Integer> {
 
     private static void exportAgain(Path mountPoint) {
         try {
-            NfsExport.onReplaced(mountPoint);
+            NfsServer.onReplaced(mountPoint);
         } catch (IOException | CliException e) {
             LOG.warn("Restart the NFS server, if it exports {}: {}", mountPoint, e.getMessage());
         } catch (InterruptedException _) {

@@ -7,6 +7,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
@@ -24,27 +26,33 @@ import picocli.CommandLine.Parameters;
                         + " nfs-ganesha and nfs-ganesha-vfs.",
         subcommands = {NfsCommand.Export.class, NfsCommand.ListAll.class, NfsCommand.Remove.class})
 public final class NfsCommand {
-    private static final Path SERVER = Path.of("/usr/bin/ganesha.nfsd");
 
     @Command(
             name = "export",
             description = {
-                "Lets a network use a mount. Run again, it changes the network.",
+                "Lets a network use a directory. Run again, it changes the network.",
                 "Programs there see root of their host as nobody."
             })
     static final class Export implements Callable<Integer> {
-        @Parameters(paramLabel = "DIR", description = "A mount of Keelfs.")
+        @Parameters(paramLabel = "DIR", description = "A mount of Keelfs, or a directory on one.")
         Path directory = Path.of("");
 
         @Option(
                 names = "--to",
                 required = true,
                 paramLabel = "CIDR",
-                description = "Network that may use the mount, for example 10.1.0.0/16.")
+                description = "Network that may use the directory, for example 10.1.0.0/16.")
         String network = "";
 
         @Option(names = "--read-only", description = "Nothing can be changed there.")
         boolean readOnly;
+
+        @Option(
+                names = "--recovery-dir",
+                paramLabel = "DIR",
+                description =
+                        "For failover: a directory on Keelfs, outside of all exports, that both gateways name. It counts for all exports of this host.")
+        @Nullable Path recoveryDir;
 
         @Override
         public Integer call() throws Exception {
@@ -52,22 +60,52 @@ public final class NfsCommand {
                 throw new CliException(
                         ExitCode.USAGE, "'" + network + "' is not a network such as 10.1.0.0/16");
             }
-            Path mount = directory.toAbsolutePath().normalize();
-            if (mount.toString().matches("(?s).*[\"\\\\\n].*")) {
-                throw new CliException(
-                        ExitCode.USAGE, "no quotes, backslashes or line ends in the name, please");
+            Path real = directory.toRealPath();
+            Path mount = MountTable.mountOf(real);
+            if (!Files.isDirectory(real)) {
+                throw new CliException(ExitCode.USAGE, "not a directory: " + directory);
             }
-            if (!MountTable.isKeelfs(MountTable.typeAt(mount).orElse(""))) {
+            if (real.toString().matches("(?s).*[\"\\\\\\p{Cntrl}].*")) {
                 throw new CliException(
-                        ExitCode.NOT_FOUND, "nothing of Keelfs is mounted at " + directory);
+                        ExitCode.USAGE,
+                        "no quotes, backslashes, tabs or line ends in the name, please");
             }
-            if (!Files.isExecutable(SERVER)) {
+            if (!Files.isExecutable(NfsServer.PROGRAM)) {
                 throw new CliException(
                         ExitCode.FAILURE,
                         "no NFS server here: apt-get install nfs-ganesha nfs-ganesha-vfs");
             }
-            NfsExport.apply(NfsExport.with(NfsExport.all(), mount, network, readOnly));
+            NfsServer before = NfsServer.load();
+            List<NfsExport> exports =
+                    NfsExport.with(before.exports(), real, network, readOnly, mount);
+            new NfsServer(
+                            exports,
+                            recoveryDir == null ? before.recoveryDir() : checked(recoveryDir))
+                    .apply();
+            Predicate<NfsExport> isUnstable =
+                    each -> each.mount().equals(mount) && !each.hasStableHandles();
+            if (exports.stream().anyMatch(isUnstable)) {
+                System.err.println(
+                        "warning: clients of "
+                                + mount
+                                + " must mount again after a reboot or failover of this host; only the first exported mount has stable file handles");
+            } else if (before.exports().stream().anyMatch(isUnstable)) {
+                System.err.println(
+                        "warning: the file handles of "
+                                + mount
+                                + " are stable from now on; its clients must mount again, once");
+            }
             return ExitCode.OK;
+        }
+
+        /** The path becomes a word of a command line. */
+        private static Path checked(Path named) throws IOException {
+            Path real = Files.exists(named) ? named.toRealPath() : MountTable.pointAt(named);
+            if (!real.toString().matches("[\\w./-]+")) {
+                throw new CliException(
+                        ExitCode.USAGE, "--recovery-dir takes letters, digits and . _ - /");
+            }
+            return real;
         }
     }
 
@@ -91,39 +129,48 @@ public final class NfsCommand {
         @Option(names = "--json", description = "Print a JSON array.")
         boolean json;
 
-        private record Export(String mount, String network, boolean readOnly) {}
+        private record Export(
+                String mount,
+                String directory,
+                String network,
+                boolean readOnly,
+                boolean stableHandles) {}
 
         @Override
         public Integer call() throws IOException {
             if (json) {
                 JsonOutput.print(
-                        NfsExport.all().stream()
+                        NfsServer.load().exports().stream()
                                 .map(
                                         each ->
                                                 new Export(
                                                         each.mount().toString(),
+                                                        each.directory().toString(),
                                                         each.network(),
-                                                        each.readOnly()))
+                                                        each.readOnly(),
+                                                        each.hasStableHandles()))
                                 .toList());
                 return ExitCode.OK;
             }
-            NfsExport.all().forEach(export -> System.out.println(export.line()));
+            NfsServer.load().exports().forEach(export -> System.out.println(export.line()));
             return ExitCode.OK;
         }
     }
 
     @Command(name = "remove", description = "Ends an export.")
     static final class Remove implements Callable<Integer> {
-        @Parameters(paramLabel = "DIR", description = "The mount.")
+        @Parameters(paramLabel = "DIR", description = "The exported directory.")
         Path directory = Path.of("");
 
         @Override
         public Integer call() throws Exception {
-            List<NfsExport> exports = new ArrayList<>(NfsExport.all());
-            if (!exports.removeIf(e -> e.mount().equals(directory.toAbsolutePath().normalize()))) {
+            NfsServer server = NfsServer.load();
+            List<NfsExport> exports = new ArrayList<>(server.exports());
+            if (!exports.removeIf(
+                    e -> e.directory().equals(directory.toAbsolutePath().normalize()))) {
                 throw new CliException(ExitCode.NOT_FOUND, directory + " is not exported");
             }
-            NfsExport.apply(exports);
+            new NfsServer(exports, exports.isEmpty() ? null : server.recoveryDir()).apply();
             return ExitCode.OK;
         }
     }

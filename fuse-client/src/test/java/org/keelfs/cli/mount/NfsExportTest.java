@@ -21,7 +21,8 @@ class NfsExportTest {
     private final List<NfsExport> both = exported(exported(List.of(), FIRST), SECOND);
 
     private static List<NfsExport> exported(List<NfsExport> before, Path mount) {
-        return NfsExport.decode(NfsExport.encode(NfsExport.with(before, mount, NETWORK, false)));
+        return NfsExport.decode(
+                NfsExport.encode(NfsExport.with(before, mount, NETWORK, false, mount)));
     }
 
     private static String idOf(Path mount, List<NfsExport> exports) {
@@ -45,5 +46,21 @@ class NfsExportTest {
     @Test
     void aListOfAnotherFormatIsRefused() {
         assertThrows(CliException.class, () -> NfsExport.decode(NETWORK + " rw /my data\n"));
+    }
+
+    @Test
+    void onlyOneMountHasStableHandles() {
+        List<NfsExport> three = NfsExport.with(both, FIRST.resolve("below"), NETWORK, true, FIRST);
+        assertEquals(
+                List.of(true, false, true),
+                three.stream().map(NfsExport::hasStableHandles).toList());
+    }
+
+    @Test
+    void anExportOfTheLastReleaseKeepsItsHandles() {
+        assertEquals(
+                new NfsExport(7, FIRST, NETWORK, true, FIRST, false),
+                exported(NfsExport.decode("7 " + NETWORK + " ro " + FIRST + "\n"), SECOND)
+                        .getFirst());
     }
 }

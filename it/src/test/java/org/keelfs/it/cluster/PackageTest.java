@@ -101,7 +101,7 @@ final class PackageTest {
             touch /data/writable
             keelfs nfs export /data --to 127.0.0.0/8
             # Short times.
-            sed -i 's/Only_Numeric/Grace_Period = 5; Lease_Lifetime = 5; Only_Numeric/' /etc/keelfs/nfs.conf
+            sed -i 's/Period = 45/Period = 5/; s/Lifetime = 30/Lifetime = 5/' /etc/keelfs/nfs.conf
             systemctl restart keelfs-nfs
             until_copied() {
                 for i in $(seq 40); do

@@ -1,0 +1,227 @@
+package org.keelfs.cli.mount;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.AtomicFile;
+import org.keelfs.base.Poll;
+import org.keelfs.cli.host.MountTable;
+import org.keelfs.cli.host.SystemdServices;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+
+/**
+ * The NFS server of this host: NFS-Ganesha, its configuration and its systemd unit.
+ *
+ * @param recoveryDir on a mount of Keelfs, for the records by which NFS 4 clients reclaim their
+ *     locks at another gateway (RFC 8881, section 8.4.2). Null: this is the only gateway
+ */
+record NfsServer(List<NfsExport> exports, @Nullable Path recoveryDir) {
+    static final Path PROGRAM = Path.of("/usr/bin/ganesha.nfsd");
+
+    /** The list of exports. The configuration of the server is made from it. */
+    static final Path EXPORTS = Path.of("/etc/keelfs/nfs.exports");
+
+    /** Has the path of the recovery directory, or is absent. */
+    private static final Path RECOVERY = EXPORTS.resolveSibling("nfs.recovery");
+
+    private static final Path CONFIGURATION = EXPORTS.resolveSibling("nfs.conf");
+    private static final Path LOCAL_RECOVERY_DIR = Path.of("/var/lib/keelfs/nfs");
+    private static final Path UNITS = Path.of("/etc/systemd/system");
+    private static final int NFS_PORT = 2049;
+    private static final Duration START_TIMEOUT = Duration.ofSeconds(30);
+    private static final String UNIT = "keelfs-nfs.service";
+
+    /**
+     * The server keeps no listings (Dir_Chunk): it would trust them while the mtime is the same,
+     * and rsync sets the mtime back. With NLM it never ends the grace period early, so that period
+     * is half of the default.
+     */
+    private static final String HEAD =
+            """
+            # Made by `keelfs nfs`, which makes it anew with each change.
+            NFS_CORE_PARAM {
+                Protocols = 3, 4;
+                MNT_Port = 20048;
+                NLM_Port = 32803;
+                Blocked_Lock_Poller_Interval = 1;
+                Enable_RQUOTA = false;
+                Allow_Set_Io_Flusher_Fail = true;
+            }
+            MDCACHE { Dir_Chunk = 0; }
+            NFSv4 {
+                RecoveryBackend = fs;
+                RecoveryRoot = "%s";%s
+                Lease_Lifetime = 30;
+                Grace_Period = 45;
+                Only_Numeric_Owners = true;
+            }
+            """;
+
+    static NfsServer load() throws IOException {
+        return new NfsServer(
+                Files.exists(EXPORTS) ? NfsExport.decode(Files.readString(EXPORTS)) : List.of(),
+                Files.exists(RECOVERY) ? Path.of(Files.readString(RECOVERY)) : null);
+    }
+
+    /**
+     * Records the exports, and starts the server with them. One of several gateways is only
+     * restarted: the address decides which one runs.
+     */
+    void apply() throws IOException, InterruptedException {
+        String head =
+                recoveryDir == null
+                        ? HEAD.formatted(LOCAL_RECOVERY_DIR, "")
+                        : HEAD.formatted(
+                                recoveryDir,
+                                "\n    Server_Owner = \"keelfs-" + prepare(recoveryDir) + "\";");
+        List<NfsExport> before = load().exports;
+        Files.createDirectories(EXPORTS.getParent());
+        write(EXPORTS, NfsExport.encode(exports));
+        write(CONFIGURATION, head + NfsExport.configuration(exports));
+        if (recoveryDir == null) {
+            Files.deleteIfExists(RECOVERY);
+        } else {
+            write(RECOVERY, recoveryDir.toString());
+        }
+        if (!Files.isDirectory(Path.of("/run/systemd/system"))) {
+            Files.createDirectories(LOCAL_RECOVERY_DIR);
+            System.err.println(
+                    exports.isEmpty()
+                            ? "stop the NFS server"
+                            : "start rpcbind and rpc.statd, and then the NFS server with: "
+                                    + command());
+            return;
+        }
+        writeUnits(before);
+        SystemdServices.command("systemctl", "daemon-reload");
+        if (exports.isEmpty()) {
+            SystemdServices.command("systemctl", "stop", UNIT);
+        } else if (recoveryDir == null) {
+            SystemdServices.command("systemctl", "restart", UNIT);
+            awaitServer();
+        } else {
+            SystemdServices.command("systemctl", "try-restart", UNIT);
+            System.err.println("on the gateway that has the address: systemctl start " + UNIT);
+        }
+    }
+
+    private static void write(Path file, String text) throws IOException {
+        AtomicFile.write(file, text.getBytes(StandardCharsets.UTF_8), "rw-r--r--");
+    }
+
+    /**
+     * Makes the directory, and returns the identity of its gateways. A client reclaims nothing at a
+     * server with another one.
+     */
+    private UUID prepare(Path directory) throws IOException {
+        for (NfsExport export : exports) {
+            if (directory.startsWith(export.directory())) {
+                throw new CliException(
+                        ExitCode.USAGE,
+                        "clients could move the recovery directory %s: it lies in the export %s"
+                                .formatted(directory, export.directory()));
+            }
+        }
+        var _ = MountTable.mountOf(directory);
+        var onlyRoot = PosixFilePermissions.fromString("rwx------");
+        Files.createDirectories(directory, PosixFilePermissions.asFileAttribute(onlyRoot));
+        if (!Files.getPosixFilePermissions(directory).equals(onlyRoot)
+                || !Files.getAttribute(directory, "unix:uid").equals(0)) {
+            throw new CliException(
+                    ExitCode.USAGE, directory + " must belong to root, and have the mode 700");
+        }
+        Path owner = directory.resolve("server-owner");
+        try {
+            Files.createSymbolicLink(owner, Path.of(UUID.randomUUID().toString()));
+        } catch (FileAlreadyExistsException _) {
+            // The first gateway has chosen it.
+        }
+        return UUID.fromString(Files.readSymbolicLink(owner).toString());
+    }
+
+    /**
+     * The lock keeps a second server off the recovery records. A gateway that has lost it can write
+     * no more.
+     */
+    private String command() {
+        return (recoveryDir == null
+                        ? ""
+                        : "/usr/bin/flock --no-fork " + recoveryDir.resolve("lock") + " ")
+                + PROGRAM
+                + " -F -L STDERR -f "
+                + CONFIGURATION
+                + " -p /run/keelfs-nfs.pid";
+    }
+
+    private void writeUnits(List<NfsExport> before) throws IOException, InterruptedException {
+        for (NfsExport old : before) {
+            Files.deleteIfExists(dropIn(old.mount()));
+        }
+        var mounts = new LinkedHashSet<>(exports.stream().map(NfsExport::mount).toList());
+        if (recoveryDir != null) {
+            mounts.add(MountTable.mountOf(recoveryDir));
+        }
+        var text = new StringBuilder("[Unit]\n");
+        for (Path mount : mounts) {
+            text.append("BindsTo=%1$s%nAfter=%1$s%n".formatted(unitOf(mount)));
+            if (recoveryDir == null) {
+                Path file = dropIn(mount);
+                Files.createDirectories(file.getParent());
+                Files.writeString(file, "[Unit]\nUpholds=" + UNIT + "\n");
+            }
+        }
+        text.append("[Service]\nExecStart=\nExecStart=").append(command()).append('\n');
+        Files.writeString(
+                Files.createDirectories(UNITS.resolve(UNIT + ".d")).resolve("mounts.conf"), text);
+    }
+
+    /**
+     * Restarts the NFS server if it exports a dead mount that has just been replaced. systemd can
+     * miss the short moment without a mount, and the server would keep the dead one.
+     */
+    static void onReplaced(Path mount) throws IOException, InterruptedException {
+        if (load().exports.stream().anyMatch(export -> export.mount().equals(mount))) {
+            SystemdServices.command("systemctl", "try-restart", "--no-block", UNIT);
+        }
+    }
+
+    /** A server that fails at its start is started again and again, so systemd reports no error. */
+    private static void awaitServer() throws InterruptedException {
+        long deadlineNs = System.nanoTime() + START_TIMEOUT.toNanos();
+        while (true) {
+            try (var _ = new Socket(InetAddress.getLoopbackAddress(), NFS_PORT)) {
+                return;
+            } catch (IOException _) {
+                if (System.nanoTime() - deadlineNs > 0) {
+                    throw new CliException(
+                            ExitCode.FAILURE,
+                            "the exports are recorded, but the NFS server does not start: journalctl -u "
+                                    + UNIT);
+                }
+                Poll.pause(Poll.INTERVAL);
+            }
+        }
+    }
+
+    /** The server ends with a mount, and starts when the volume is mounted again. */
+    private static Path dropIn(Path mount) throws IOException, InterruptedException {
+        return UNITS.resolve(unitOf(mount) + ".d").resolve("keelfs-nfs.conf");
+    }
+
+    private static String unitOf(Path mount) throws IOException, InterruptedException {
+        return SystemdServices.command(
+                        "systemd-escape", "--path", "--suffix=mount", mount.toString())
+                .strip();
+    }
+}

@@ -1,0 +1,116 @@
+package org.keelfs.it.fault;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.it.cluster.Cluster;
+import org.keelfs.it.cluster.ClusterDirectory;
+import org.keelfs.it.cluster.Tags;
+
+/** The NFS client of Linux, through NFS-Ganesha with the configuration of {@code keelfs nfs}. */
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Timeout(value = 900, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag(Tags.WORKLOADS)
+final class NfsTest {
+    private static final String FUNCTIONS =
+            """
+            . ${KEELFS%/*/*}/it/src/test/resources/nfs/hosts.sh
+            umask 0; chmod 777 $A; boot_client
+            export="$KEELFS nfs export /mnt/$N --to 10.99.0.0/24"
+            """;
+
+    @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
+    static Path directory;
+
+    @AutoClose private HostScripts hosts;
+
+    @BeforeAll
+    void start() throws IOException {
+        hosts = new HostScripts(Cluster.builder().nodes(3).mounts(3), directory);
+    }
+
+    private void run(String script) {
+        hosts.run(FUNCTIONS + script);
+    }
+
+    @Test
+    void programsWorkBesideAnotherHost() {
+        run(
+                """
+                start_gateway one $D/mnt2 "$export"
+                for v in 3 4; do
+                    client_mount $v /mnt/$N $v
+                    client "cd /mnt/$v; git config --global safe.directory '*'; git init -q repo$v; cd repo$v
+                        for i in {1..20}; do seq \\$i >f\\$i; done; git add .; git -c user.name=a -c user.email=a@b commit -qm one"
+                    (export SUDO_UID=65534; cd $A/repo$v; echo more >>f1; git commit -qam two; git gc -q)
+                    await "client 'cd /mnt/$v/repo$v; git fsck; git diff --exit-code HEAD; git log --format=%s | grep -x two'"
+
+                    sqlite3 $A/db$v 'create table t(a)'; chmod 666 $A/db$v
+                    insert="for i in {1..25}; do sqlite3 -cmd '.timeout 60000' db$v 'insert into t select count(*) from t'; done"
+                    client "cd /mnt/$v; $insert" & other=$!
+                    (cd $A; eval "$insert"); wait $other
+                    is "$(sqlite3 $A/db$v 'pragma integrity_check; select count(distinct a) from t' | xargs)" 'ok 50'
+
+                    fio="fio --name=fio$v --size=4M --rw=randwrite --bs=16k --verify=crc32c --verify_state_save=0 --end_fsync=1 --thread"
+                    client "$fio --directory=/mnt/$v" >/dev/null; $fio --directory=$A --verify_only >/dev/null
+                    $fio --directory=$A --bs=32k >/dev/null; client "$fio --directory=/mnt/$v --bs=32k --verify_only" >/dev/null
+
+                    # rsync renames a new file in, and sets the mtime of the directory back.
+                    mkdir site$v; echo one >site$v/page; rsync -a site$v $A; sleep 2
+                    is "$(client "ls -l /mnt/$v/site$v >/dev/null; cat /mnt/$v/site$v/page")" one
+                    echo second >site$v/page; rsync -a site$v $A; sleep 2
+                    is "$(client "cat /mnt/$v/site$v/page")" second
+                done
+                """);
+    }
+
+    @Test
+    void writersAndLocksOutliveARebootAndAFailover() {
+        run(
+                """
+                export+=" --recovery-dir /mnt/$N.recovery"
+                cleanup() { umount -l other; remount3; }
+                start_gateway one $D/mnt3 "! $export/../$N/inside && $export"; grep 'lies in the export' one/said
+                for v in 3 4; do
+                    client_mount $v /mnt/$N $v
+                    client "cd /mnt/$v; exec 7>log$v; flock 7; n=0
+                        until [ -e /run/stop ]; do echo \\$((++n)) >&7; sync log$v; sleep 0.2; done; echo \\$n" >count$v &
+                    writers[v]=$!
+                done
+                goes_on() { for v in 3 4; do await "[ -s $A/log$v ]"; await "[ \\$(wc -l <$A/log$v) -gt $(($(wc -l <$A/log$v) + 2)) ]"; done; }
+                is_locked() { ! python3 -c 'import fcntl,sys; fcntl.lockf(open(sys.argv[1], "a"), fcntl.LOCK_EX | fcntl.LOCK_NB)' $A/log$1 2>/dev/null; }
+                goes_on; is_locked 3; is_locked 4
+
+                # The old device number stays in use.
+                mkdir other; mount --bind $D/mnt3 other
+                signal KILL mount3; stop_gateway; remount3; start_gateway one $D/mnt3 true
+                goes_on; is_locked 3; is_locked 4
+
+                signal KILL mount3; stop_gateway; WHOLE_GRACE=1 start_gateway two $D/mnt2 "$export"
+                goes_on; is_locked 4
+                client 'touch /run/stop'
+                for v in 3 4; do wait ${writers[v]}; seq $(<count$v) | cmp - $A/log$v; done
+                """);
+    }
+
+    @Test
+    void twoMountsOfOneGatewayStayApart() {
+        run(
+                """
+                mkdir $A/second; echo first >$A/f; echo second >$A/second/f
+                start_gateway one $D/mnt2 "$export; mount --bind $D/mnt1 /srv; $KEELFS nfs export /srv/$N/second --to 10.99.0.0/24"
+                grep 'clients of /srv must mount again' one/said
+                for v in 3 4; do
+                    client_mount $v /mnt/$N first$v; client_mount $v /srv/$N/second second$v
+                    is "$(client "cat /mnt/{first,second}$v/f" | xargs)" 'first second'
+                done
+                """);
+    }
+}
