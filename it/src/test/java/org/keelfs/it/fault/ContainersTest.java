@@ -1,0 +1,184 @@
+package org.keelfs.it.fault;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.it.cluster.Cluster;
+import org.keelfs.it.cluster.ClusterDirectory;
+import org.keelfs.it.cluster.Tags;
+
+/** Programs and mounts in user, PID and mount namespaces. */
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Timeout(value = 900, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag(Tags.WORKLOADS)
+final class ContainersTest {
+    private static final String FUNCTIONS =
+            """
+            PATH=$PATH:/usr/sbin:/sbin; chmod 755 .; mkdir m
+            cleanup() { umount -l m; }
+            # Mounts on m. The process is in $mounter.
+            mount_here() {
+                ${wrapper:-} $KEELFS mount "$@" $PWD/m --dir $D >>log 2>&1 & mounter=$!
+                await "! kill -0 $mounter || grep -q ' $PWD/m ' /proc/${wrapper:+$mounter/}mounts"; kill -0 $mounter || cat log
+            }
+
+            # A user namespace in which `inside` runs a script as root. Its ids begin at 100000.
+            user_namespace() {
+                unshare --user sleep 600 & box=$!; await "grep -qx sleep /proc/$box/comm"
+                for map in uid gid; do echo 0 100000 65536 >/proc/$box/${map}_map; done
+            }
+            inside() { (cd $1; nsenter --user -t $box unshare --mount bash -ec "$2"); }
+            """;
+
+    @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
+    static Path directory;
+
+    @AutoClose private HostScripts hosts;
+
+    @BeforeAll
+    void start() throws IOException {
+        hosts = new HostScripts(Cluster.builder().nodes(3).mounts(2), directory);
+    }
+
+    private void run(String script) {
+        hosts.run(FUNCTIONS + script);
+    }
+
+    @Test
+    void rootOfAUserNamespaceHasTheRightsOfALocalDisk() {
+        run(
+                """
+                user_namespace; mount -t tmpfs local m
+                for top in m $A; do
+                    for owner in 100033:100033 100033:7 7:100033 0:0; do
+                        for mode in 755 1777; do
+                            d=$top/$owner-$mode; mkdir -m $mode $d; touch $d/{f,g,h}; chmod 600 $d/f; chown -R $owner $d
+                            for step in 'cat f' 'echo x >>f' 'touch new' 'touch -d yesterday f' 'chmod 2750 f' 'setfacl -m u:5:r f' 'mv g i' 'rm -f h' \\
+                                'setcap cap_net_raw+p f' 'setfattr -n trusted.a -v 1 f' 'chattr +i f' 'mknod null c 1 3' 'chown 34:34 f'; do
+                                code=0; inside $d "$step" 2>/dev/null || code=$?
+                                echo "$owner $mode $step: $code $(stat -c '%a %u:%g' $d/f)"
+                            done
+                        done
+                    done >${top##*/}.answers
+                done
+                diff m.answers $N.answers; grep -q 'chown 34:34 f: 0' $N.answers
+
+                install -d -o 100000 -g 100000 $A/box
+                inside $A/box 'mkdir -p lower/{d,e} upper work merged out; touch lower/{d,e}/f; chown 33:33 lower/e/f
+                    tar c --owner 5 --group 42 lower | tar x -C out
+                    mount -c -t overlay overlay -o userxattr,lowerdir=lower,upperdir=upper,workdir=work merged
+                    rm -r merged/d; mkdir merged/d; setpriv --reuid 33 --regid 33 --clear-groups touch merged/e/f'
+                sync $A; is "$(stat -c %u:%g $B/box/{out/lower,upper/e/f} | xargs)" '100005:100042 100033:100033'
+
+                # The kernel checks fchmod(2) against the owner that it has seen last.
+                inside $A/box 'perl -e "open F, q(>taken); sleep 1 until -e q(go); exit chmod 04777, *F"' & thief=$!
+                await "[ -e $B/box/taken ]"; chown 0:0 $B/box/taken; touch $B/box/go; wait $thief
+                """);
+    }
+
+    @Test
+    void aUserNamespaceGivesALimitedHostNothing() {
+        run(
+                """
+                $KEELFS pki issue $N=client --pki $D/pki; admin host set $N --role writer --uids 100000-165535
+                mount_here main:/$N -o cert=$D/pki/$N.crt,key=$D/pki/$N.key
+                install -d -o 100000 -g 100000 $A/own; install -m 600 -o 100033 -g 100033 /dev/null $A/own/theirs
+                user_namespace; inside m/own 'touch f'
+                for step in 'chown 33 f' 'cat theirs' 'chmod 666 theirs'; do exits 1 inside m/own "$step"; done
+                """);
+    }
+
+    @Test
+    void aMountInAPidNamespaceServesOutsideCallers() {
+        run(
+                """
+                wrapper='unshare --pid --fork --kill-child --mount-proc' mount_here main:/$N
+                top=/proc/$mounter/root$PWD/m; install -d -m 770 -g 50 $A/team; touch $A/team/old
+                member() { (cd $top; setpriv --reuid 1000 --regid 1000 --groups $1 bash -ec "$2"); }
+                member 50 'cd team; echo x >f; chgrp 50 f; mv f g; rm -f old'; is "$(ls $B/team)" g
+                exits 1 member 51 'touch team/other'; exits 1 member 50 'chgrp 51 team/g'; exits 1 member 50 'chmod 777 team'
+                is $(grep -c 'pid=host' log) 1
+
+                program $top 'open F, ">$d/f"; $SIG{ALRM} = sub {}' 'alarm 1; syswrite F, "x"; print F->sync ? "stored" : $!'
+                signal STOP node1 node2; touch go; sleep 3; signal CONT node1 node2
+                wait $program; is "$(<printed)" stored
+                """);
+    }
+
+    @Test
+    void theHostMountsAgainWhileAContainerHasTheOldMount() {
+        run(
+                """
+                mkdir volume
+                for end in container signal; do
+                    mount_here main; old=$mounter
+                    unshare --mount sh -c "mount --bind m/$N volume; umount m; exec sleep 600" & box=$!
+                    await "grep -qx sleep /proc/$box/comm"; volume=/proc/$box/root$PWD/volume
+                    exec 7>$volume/$end; flock 7; echo before >&7
+                    exits 0 $KEELFS umount m 7>&-; says "process $box (sleep) still has the mount at $PWD/volume"
+                    mount_here main 7>&-
+                    exits 1 flock -n m/$N/$end true; echo after >&7; sync $volume/$end; exec 7>&-
+                    is "$(xargs <m/$N/$end)" 'before after'
+                    if [ $end = signal ]; then kill $old; else kill $box; fi
+                    wait $old; ls m/$N/$end; $KEELFS umount m; wait $mounter
+                done
+                """);
+    }
+
+    @Test
+    void runcRunsOnABindMount() {
+        run(
+                """
+                bundle=$(mktemp -d); chmod 755 $bundle; mkdir -p $bundle/{volume,rootfs/{usr,data,proc,dev}}
+                cleanup() { umount $bundle/volume; rm -r --one-file-system $bundle; }
+                mount --bind $A $bundle/volume
+                for each in bin lib lib64; do ln -s usr/$each $bundle/rootfs/$each; done
+                for first in 0 100000; do
+                    install -d -o $first -g $first $A/$first
+                    python3 - $first >$bundle/config.json <<'END'
+                import json, sys
+                first = int(sys.argv[1])
+                rights = ["CAP_" + each for each in "CHOWN DAC_OVERRIDE FOWNER SETUID SETGID".split()]
+                script = "mkdir db; chown 70:70 db; chmod 700 db; setpriv --reuid 70 --regid 70 --clear-groups sqlite3 db/f 'create table t(a)'; cp -a db copy"
+                linux = {"namespaces": [{"type": each} for each in ["pid", "mount", "network"] + ["user"] * bool(first)]}
+                if first:
+                    linux["uidMappings"] = linux["gidMappings"] = [{"containerID": 0, "hostID": first, "size": 65536}]
+                print(json.dumps({"ociVersion": "1.0.2", "root": {"path": "rootfs"}, "linux": linux,
+                    "process": {"args": ["sh", "-ec", script], "cwd": "/data", "env": ["PATH=/usr/bin"],
+                        "capabilities": dict.fromkeys(["bounding", "effective", "permitted"], rights)},
+                    "mounts": [{"destination": "/proc", "type": "proc", "source": "proc"}, {"destination": "/dev", "type": "tmpfs", "source": "tmpfs"},
+                        {"destination": "/usr", "source": "/usr", "options": ["rbind", "ro"]},
+                        {"destination": "/data", "source": f"volume/{first}", "options": ["bind"]}]}))
+                END
+                    runc --root $bundle/state run --bundle $bundle keelfs-$$ 2>&1 | cat
+                    is "$(stat -c %u $B/$first/copy/f) $(sqlite3 $B/$first/copy/f .tables)" "$((first + 70)) t"
+                done
+                """);
+    }
+
+    @Test
+    void aSubdirectoryIsMountedWithItsQuota() {
+        run(
+                """
+                mkdir $A/a; echo one >$A/a/f; sync $A; admin quota set /$N/a --size 8M
+                exits 4 admin mount main:/$N/none m; says "no directory /$N/none"
+                exits 4 admin mount main m -o snapshot=none; says "no snapshot 'none'"
+                mount_here main:/$N/a
+                is "$(df -BM --output=source,size m | tail -1 | xargs)" "keelfs:main:/$N/a 8M"
+                is "$(ls m) $(<m/f)" 'f one'; [ ! -e m/g ]
+                mv $A/a/f $A/a/g; chmod 750 $A/a
+                is "$(ls m) $(<m/g) $(stat -c %a m)" 'g one 750'; [ ! -e m/f ]
+                mkdir m/d; ln m/g m/d/h; mv m/d/h m/i; is "$(admin ls $PWD/m | tr -d / | xargs)" 'd g i'
+                mv $A/a $A/b; mkdir $A/a; is "$(<m/i)" one
+                exits 4 admin restore m --from any; says 'is no longer'
+                rm -r $A/b; $KEELFS umount m; wait $mounter
+                """);
+    }
+}
