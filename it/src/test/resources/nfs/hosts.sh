@@ -94,7 +94,8 @@ gateway_init() {
     rpcbind
     rpc.statd --no-notify
     sm-notify -f
-    eval "$(sed -n 's/.*NFS server with: //p' "$1/said" | tail -n 1)"
+    eval "$(sed -n 's/.*NFS server with: //p' "$1/said" | tail -n 1)" &
+    wait $!
 }
 
 stop_gateway() {

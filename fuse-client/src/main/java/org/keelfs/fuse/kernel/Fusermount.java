@@ -59,7 +59,7 @@ final class Fusermount {
             int _ = Libc.CALLS.fcntl(ours, Libc.F_SETFD, Libc.FD_CLOEXEC);
             int pid;
             try {
-                pid = spawn(command, arguments, theirs);
+                pid = spawn(command, arguments, SOCKET_VARIABLE + "=" + theirs);
             } finally {
                 int _ = Libc.CALLS.close(theirs);
             }
@@ -76,10 +76,11 @@ final class Fusermount {
         }
     }
 
-    private static int spawn(String command, List<String> arguments, int socket) {
+    /** Starts a program that inherits descriptors, and returns its pid. The caller reaps it. */
+    static int spawn(String command, List<String> arguments, String variable) {
         var argv = new ArrayList<>(List.of(command));
         argv.addAll(arguments);
-        var environment = List.of(SOCKET_VARIABLE + "=" + socket, "PATH=/usr/bin:/bin");
+        var environment = List.of(variable, "PATH=/usr/bin:/bin");
         ByteBuffer pid = Device.struct(Integer.BYTES);
         var held = new ArrayList<ByteBuffer>();
         int error =

@@ -90,7 +90,7 @@ public final class KernelMount extends MountLife {
         devices.add(device);
         onMounted();
         try {
-            watchdog.start(dir());
+
             Negotiation negotiation = negotiate(device, allowed);
             notifier.connect(device, negotiation);
             LOG.info(
@@ -154,6 +154,7 @@ public final class KernelMount extends MountLife {
         for (int i = 1; i < count; i++) {
             devices.add(first.cloned());
         }
+        watchdog.start(dir(), devices);
         readersLeft.set(count);
         for (int i = 0; i < count; i++) {
             Thread.ofPlatform()
