@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
@@ -26,6 +27,7 @@ import org.keelfs.base.Printable;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.InterruptNotice;
 import org.keelfs.cli.output.TerminalLine;
 import org.keelfs.cli.session.VolumePath;
 import org.keelfs.cli.session.VolumeSession;
@@ -143,7 +145,10 @@ public final class RestorePathCommand implements Callable<Integer> {
     private void restore(
             VolumeSession session, Volume old, RestoreOptions order, TransferReport report) {
         var restore = new TreeRestore(session.stack(), old, order, report, workers());
-        try (restore) {
+        try (restore;
+                var _ =
+                        new InterruptNotice(
+                                "run the command again to finish the restore", Duration.ZERO)) {
             restore.run();
         } finally {
             report.end();
@@ -241,7 +246,7 @@ public final class RestorePathCommand implements Callable<Integer> {
     private SnapshotValue takeUndo(VolumeSession session, VolumePath target, boolean exists) {
         SnapshotReply reply = session.snapshots().create(UNDO_NAME.format(Instant.now()));
         if (!reply.getMessage().isEmpty()) {
-            System.err.println("keelfs restore: " + Printable.of(reply.getMessage()));
+            System.err.println("keelfs restore: warning: " + Printable.of(reply.getMessage()));
         }
         String name = reply.getSnapshot().getName();
         String quoted = "'" + target.toString().replace("'", "'\\''") + "'";

@@ -44,8 +44,9 @@ public record FileComparison(Volume tree, ChunkMapComparison chunks) {
         return switch (one.type()) {
             case REGULAR ->
                     one.mtimeNs() == other.mtimeNs()
-                            && one.size() <= bytesMax
-                            && hasSameBytes(one, other);
+                            && (one.size() <= bytesMax
+                                    ? hasSameBytes(one, other)
+                                    : shareAllChunks(one, other));
             case SYMLINK ->
                     Arrays.equals(
                             tree.files().readLink(tree.call(), one.inode()),
@@ -63,7 +64,7 @@ public record FileComparison(Volume tree, ChunkMapComparison chunks) {
         } catch (FsException e) {
             // A caller who may not read the file learns only what the inode shows.
             if (e.errno() == Errno.EACCES) {
-                return true;
+                return isUntouched(one, other);
             }
             throw e;
         }
@@ -117,9 +118,12 @@ public record FileComparison(Volume tree, ChunkMapComparison chunks) {
         if (isUntouched(one, other)) {
             return true;
         }
-        if (!hasSameRights(one, other) || one.mtimeNs() != other.mtimeNs()) {
-            return false;
-        }
+        return hasSameRights(one, other)
+                && one.mtimeNs() == other.mtimeNs()
+                && hasSameXattrs(one, other);
+    }
+
+    boolean hasSameXattrs(Attributes one, Attributes other) {
         SortedMap<Name, byte[]> first = tree.xattrs(one.inode());
         SortedMap<Name, byte[]> second = tree.xattrs(other.inode());
         return first.size() == second.size()

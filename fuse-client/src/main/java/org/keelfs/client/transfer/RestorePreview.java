@@ -2,14 +2,19 @@ package org.keelfs.client.transfer;
 
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.Objects;
 import java.util.TreeSet;
 import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
 import org.keelfs.client.volume.EntryPath;
 import org.keelfs.client.volume.Volume;
 import org.keelfs.model.Attributes;
+import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
 /**
@@ -33,6 +38,9 @@ public final class RestorePreview {
     private final boolean removes;
     private final Deque<Pair> unlisted = new ArrayDeque<>();
     private final BiConsumer<Effect, EntryPath> effects;
+
+    /** For each inode with several names, the inode that its first name has in the other tree. */
+    private final Map<InodeId, InodeId> counterparts = new HashMap<>();
 
     /**
      * @param removes whether names go that the snapshot lacks
@@ -82,14 +90,14 @@ public final class RestorePreview {
         Attributes then = pair.then;
         Attributes now = pair.now;
         if (then != null && now != null) {
-            boolean isSame =
-                    (then.isDirectory() && now.isDirectory())
-                            || comparison.hasSameContents(
-                                    then, now, FileRestore.COMPARED_BYTES_MAX);
-            if (!isSame
-                    || !(then.isDirectory()
-                            ? FileComparison.hasSameRights(then, now)
-                            : comparison.hasSameAttributes(then, now))) {
+            FsException.require(
+                    removes
+                            || then.isDirectory()
+                            || !now.isDirectory()
+                            || !tree.list(now.inode()).hasNext(),
+                    Errno.ENOTEMPTY,
+                    "a directory that is not empty is in the way");
+            if (!isSame(then, now)) {
                 effects.accept(Effect.OVERWRITE, pair.path);
             }
         } else if (then != null || now != null) {
@@ -98,5 +106,23 @@ public final class RestorePreview {
         if ((then != null && then.isDirectory()) || (now != null && now.isDirectory())) {
             unlisted.push(pair);
         }
+    }
+
+    /** The mtime of a directory only repeats what its names tell. */
+    private boolean isSame(Attributes then, Attributes now) {
+        if (then.isDirectory() && now.isDirectory()) {
+            return FileComparison.hasSameRights(then, now) && comparison.hasSameXattrs(then, now);
+        }
+        return isLinkedAlike(then, now)
+                && isLinkedAlike(now, then)
+                && comparison.hasSameContents(then, now, FileRestore.COMPARED_BYTES_MAX)
+                && comparison.hasSameAttributes(then, now);
+    }
+
+    private boolean isLinkedAlike(Attributes one, Attributes other) {
+        return one.linkCount() < 2
+                || counterparts
+                        .computeIfAbsent(one.inode(), _ -> other.inode())
+                        .equals(other.inode());
     }
 }

@@ -17,6 +17,7 @@ import java.util.StringTokenizer;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.zip.GZIPInputStream;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveSparseEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveStructSparse;
@@ -116,11 +117,14 @@ final class TarReader implements TreeSource {
             return in;
         }
         try {
+            // The reader of the JDK accepts the padding of a tape behind gzip.
             return new BufferedInputStream(
-                    new CompressorStreamFactory(true, DICTIONARY_KIB_MAX)
-                            .createCompressorInputStream(format, in),
+                    format.equals(CompressorStreamFactory.GZIP)
+                            ? new GZIPInputStream(in, BUFFER_BYTES)
+                            : new CompressorStreamFactory(true, DICTIONARY_KIB_MAX)
+                                    .createCompressorInputStream(format, in),
                     BUFFER_BYTES);
-        } catch (CompressorException e) {
+        } catch (IOException e) {
             throw new IOException("the header of the " + format + " stream is damaged", e);
         }
     }

@@ -1,6 +1,7 @@
 package org.keelfs.client.transfer;
 
 import java.util.EnumSet;
+import java.util.Locale;
 import java.util.Set;
 import java.util.function.Consumer;
 import org.keelfs.base.Errno;
@@ -118,7 +119,7 @@ public final class TransferReport {
         long count = 0;
         while (line.isShown() && walk.next() != null) {
             if (++count % COUNT_STEP == 0) {
-                line.show("counting: " + count + " entries");
+                line.show("counting: " + Plural.of(count, "entry", "entries"));
             }
         }
         synchronized (this) {
@@ -150,12 +151,14 @@ public final class TransferReport {
     }
 
     private String text() {
+        if (totalEntries != 0) {
+            return String.format(
+                    Locale.ROOT, "%,d of %s", entries, Plural.of(totalEntries, "entry", "entries"));
+        }
         double seconds = Math.max(1, System.nanoTime() - startNs) / 1e9;
         return "%s, %s, %s/s"
                 .formatted(
-                        totalEntries == 0
-                                ? Plural.of(entries, "entry", "entries")
-                                : entries + " of " + Plural.of(totalEntries, "entry", "entries"),
+                        Plural.of(entries, "entry", "entries"),
                         Units.bytes(bytes),
                         Units.bytes((long) (bytes / seconds)));
     }

@@ -194,7 +194,7 @@ public final class TreeRestore implements AutoCloseable {
                     name.path(),
                     () -> {
                         var _ = files.restore(then, name);
-                        report.onCopied(1, then.isRegular() ? then.size() : 0);
+                        report.onCopied(1, 0);
                     });
         }
     }
@@ -291,7 +291,7 @@ public final class TreeRestore implements AutoCloseable {
             return;
         }
         names.forEach(name -> report.attempt(name.path(), () -> files.link(inode, name)));
-        report.onCopied(names.size(), then.isRegular() ? then.size() : 0);
+        report.onCopied(names.size(), 0);
     }
 
     private void finish(DirectoryPair pair) {

@@ -114,6 +114,12 @@ class TarReaderTest {
     }
 
     @Test
+    void zerosMayFollowGzip() throws IOException {
+        byte[] archive = tar("-z");
+        assertArrayEquals(contents, read(Arrays.copyOf(archive, archive.length + 3_000)));
+    }
+
+    @Test
     void anErrorNamesEntryAndOffset() throws IOException {
         byte[] cut = Arrays.copyOf(tar("-H gnu"), 5_000);
         assertEquals(

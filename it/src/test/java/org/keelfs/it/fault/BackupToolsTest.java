@@ -49,8 +49,8 @@ final class BackupToolsTest {
                     echo later >>$A/d/b
                     admin mount main:/$N $PWD/m -o snapshot=$N-$day >>log 2>&1 & await '[ -e m/d ]'
                     is $(stat -c %i m/d/a) $(stat -c %i $A/d/a); exits 1 touch m/new; says Read-only
-                    tar -c -g state --no-check-device -f $day.tar -C m .
-                    sed -zi "1s/[0-9]*$/$began/; 2s/.*/0/" state
+                    touch state; cp state next; tar -c -g next --no-check-device -f $day.tar -C m .
+                    sed -zi "1s/[0-9]*$/$began/; 2s/.*/0/" next; mv next state
                     exits 0 restic backup m; $KEELFS umount m
                 done
                 says 'Files: *0 new, *1 changed, *2 unmodified'
@@ -66,12 +66,14 @@ final class BackupToolsTest {
     void restoreTellsWhatItRemoves() {
         run(
                 """
-                for f in same changed gone; do echo $f >$A/$f; done; admin snapshot create $N
+                for f in same changed gone; do seq 200000 >$A/$f; done; admin snapshot create $N
                 echo more >>$A/changed; rm $A/gone; mkdir $A/new; touch $A/new/f
                 is "$(admin restore $A --from $N --dry-run | xargs)" "overwrite $A/changed create $A/gone remove $A/new remove $A/new/f"
                 is "$(ls $B | xargs)" 'changed new same'
                 exits 0 script -qec "$KEELFS restore $A --from $N --dir $D" /dev/null; says 'Removed 2 entries'; says '4 of 4 entries'
                 exits 0 admin restore $A --from $N --dry-run; says 'Nothing differs'
+                ln -f $A/same $A/twin; admin snapshot create $N-2; rm $A/twin; cp -a $A/same $A/twin; setfacl -dm u:5:r $A
+                is "$(admin restore $A --from $N-2 -n | xargs)" "overwrite $A overwrite $A/twin"
                 """);
     }
 
