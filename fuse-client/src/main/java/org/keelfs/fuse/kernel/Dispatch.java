@@ -40,6 +40,7 @@ import org.keelfs.fuse.kernel.protocol.FuseStructs.WriteIn;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.WriteOut;
 import org.keelfs.fuse.kernel.protocol.InitFlag;
 import org.keelfs.fuse.kernel.protocol.Opcode;
+import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
@@ -97,7 +98,7 @@ final class Dispatch {
             case Opcode.BATCH_FORGET -> batchForget(x);
             case Opcode.GETATTR -> getattr(x, callers.plain(x, mayBlock));
             case Opcode.STATX -> statx(x, callers.plain(x, mayBlock));
-            case Opcode.SETATTR -> setattr(x, callers.withCredentials(x, 0, mayBlock));
+            case Opcode.SETATTR -> setattr(x, changingMode(x, mayBlock));
             case Opcode.READLINK -> readlink(x, callers.plain(x, mayBlock));
             case Opcode.SYMLINK -> symlink(x, callers.withCredentials(x, 0, mayBlock));
             case Opcode.MKNOD ->
@@ -129,7 +130,7 @@ final class Dispatch {
             case Opcode.STATFS -> statfs(x, callers.plain(x, mayBlock));
             case Opcode.GETXATTR -> getxattr(x, callers.plain(x, mayBlock));
             case Opcode.LISTXATTR -> listxattr(x, callers.withCredentials(x, 0, mayBlock));
-            case Opcode.SETXATTR -> setxattr(x, callers.withCredentials(x, 0, mayBlock));
+            case Opcode.SETXATTR -> setxattr(x, changingMode(x, mayBlock));
             case Opcode.REMOVEXATTR -> removexattr(x, callers.withCredentials(x, 0, mayBlock));
             case Opcode.FALLOCATE -> fallocate(x, callers.withCredentials(x, 0, mayBlock));
             case Opcode.LSEEK -> lseek(x, callers.plain(x, mayBlock));
@@ -187,6 +188,19 @@ final class Dispatch {
      */
     private boolean mayKeepNames() {
         return negotiation.mayKeepNames() && !callers.hasOutsiders();
+    }
+
+    /**
+     * Only the kernel knows the groups of an outsider, and clears setgid itself. It may go by an
+     * old group, so only directories rely on that.
+     */
+    private Call changingMode(Exchange x, boolean mayBlock) {
+        Call call = callers.withCredentials(x, 0, mayBlock);
+        if (x.pid() != 0 || x.uid() == 0) {
+            return call;
+        }
+        Attributes file = fs.getAttributes(call, x.inode()).attributes();
+        return file.isDirectory() ? call.as(call.caller().withGroup(file.gid())) : call;
     }
 
     private int lookup(Exchange x, Call call) {

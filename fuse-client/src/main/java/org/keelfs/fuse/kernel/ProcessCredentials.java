@@ -15,6 +15,7 @@ import org.keelfs.model.MappedIds;
 /** Reads the credentials of a caller that a FUSE request does not have. Stateless. */
 public final class ProcessCredentials {
     private static final int[] NO_GROUPS = {};
+    private static final int ANCESTORS_MAX = 32;
 
     /**
      * The capabilities that Linux checks against the owner of a file. All others need the initial
@@ -58,14 +59,27 @@ public final class ProcessCredentials {
     }
 
     /**
-     * Root of the namespace gets all its capabilities, like root of the host. overlayfs acts with
-     * those of its mounter, which /proc does not show.
+     * Root of a namespace gets all its capabilities, like root of the host. overlayfs acts with
+     * those of its mounter, which /proc does not show. The mounter may be root of an outer
+     * namespace, where an ancestor of the process runs.
      */
     private static Caller inNamespace(int pid, Caller caller) throws IOException {
-        List<Extent> users = extents(pid, "uid_map");
-        boolean isRoot =
-                users.stream().anyMatch(each -> each.inside == 0 && each.outside == caller.uid());
-        long capabilities = isRoot ? FILE_CAPABILITIES : caller.capabilities() & FILE_CAPABILITIES;
+        long capabilities = caller.capabilities() & FILE_CAPABILITIES;
+        int member = pid;
+        try {
+            for (int at = pid, depth = 0;
+                    at > 1 && depth < ANCESTORS_MAX && !isOfOurUsers(at);
+                    depth++) {
+                if (extents(at, "uid_map").stream()
+                        .anyMatch(each -> each.inside == 0 && each.outside == caller.uid())) {
+                    capabilities = FILE_CAPABILITIES;
+                    member = at;
+                }
+                at = Integer.parseInt(Processes.status(at).getOrDefault("PPid", "0"));
+            }
+        } catch (IOException _) {
+            // An ancestor has ended.
+        }
         return new Caller(
                 caller.uid(),
                 caller.gid(),
@@ -73,7 +87,9 @@ public final class ProcessCredentials {
                 capabilities,
                 capabilities == 0
                         ? null
-                        : new MappedIds(outside(users), outside(extents(pid, "gid_map"))));
+                        : new MappedIds(
+                                outside(extents(member, "uid_map")),
+                                outside(extents(member, "gid_map"))));
     }
 
     private static List<Extent> extents(int pid, String file) throws IOException {
