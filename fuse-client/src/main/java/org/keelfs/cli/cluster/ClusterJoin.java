@@ -147,7 +147,7 @@ final class ClusterJoin implements Callable<Integer> {
         try (var _ = files.lock();
                 var _ =
                         new InterruptNotice(
-                                "waiting for the certificates; run the same command again to finish the join",
+                                "the certificates are stored first; then run the same command again, for the steps that are left",
                                 CERTIFICATE_GRACE)) {
             List<Path> fresh = new ArrayList<>();
             for (Path disk : options.disks) {

@@ -250,6 +250,15 @@ final class LocalStart {
     }
 
     private void startMount(String name) throws IOException, InterruptedException {
+        if (!processes.hasStarted(name)
+                && processes.running(name) != 0
+                && ProcessHandle.of(processes.running(name))
+                        .filter(MountTable::isConnected)
+                        .isPresent()
+                && !isMounted(name)) {
+            // The old process serves a container, and ends with it.
+            Files.delete(cluster.pid(name + ".pid"));
+        }
         if (!isMissing(name)) {
             return;
         }

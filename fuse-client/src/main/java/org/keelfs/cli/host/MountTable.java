@@ -1,6 +1,7 @@
 package org.keelfs.cli.host;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -17,6 +18,8 @@ import org.keelfs.cli.output.ExitCode;
  * process.
  */
 public final class MountTable {
+    private static final Path SELF = Path.of("/proc/self");
+
     private MountTable() {}
 
     /**
@@ -33,7 +36,7 @@ public final class MountTable {
 
     /** Type of the file system mounted on exactly this path. With several, the topmost. */
     public static Optional<String> typeAt(Path path) throws IOException {
-        return typeAt(path, Files.readAllLines(Path.of("/proc/self/mountinfo")));
+        return typeAt(path, mountinfo(SELF));
     }
 
     static Optional<String> typeAt(Path path, List<String> mountinfo) {
@@ -45,7 +48,7 @@ public final class MountTable {
     }
 
     public static boolean isMountedBelow(Path dir) throws IOException {
-        return Files.readAllLines(Path.of("/proc/self/mountinfo")).stream()
+        return mountinfo(SELF).stream()
                 .map(line -> Path.of(unescape(line.split(" ", 6)[4])))
                 .anyMatch(point -> point.startsWith(dir) && !point.equals(dir));
     }
@@ -56,7 +59,7 @@ public final class MountTable {
      * @throws CliException when there is none
      */
     public static Path mountOf(Path path) throws IOException {
-        List<String> mountinfo = Files.readAllLines(Path.of("/proc/self/mountinfo"));
+        List<String> mountinfo = mountinfo(SELF);
         for (Path at = path.toAbsolutePath().normalize(); at != null; at = at.getParent()) {
             if (isKeelfs(typeAt(at, mountinfo).orElse(""))) {
                 return at;
@@ -76,7 +79,7 @@ public final class MountTable {
     public static @Nullable VolumeMount volumeAt(Path path) throws IOException {
         VolumeMount found = null;
         Path deepest = Path.of("/");
-        for (String line : Files.readAllLines(Path.of("/proc/self/mountinfo"))) {
+        for (String line : mountinfo(SELF)) {
             String[] fields = line.split(" ", 6);
             Path point = Path.of(unescape(fields[4]));
             if (path.startsWith(point) && point.startsWith(deepest)) {
@@ -187,10 +190,21 @@ public final class MountTable {
 
     private static List<String> mountsOf(ProcessHandle process) {
         try {
-            return Files.readAllLines(procOf(process).resolve("mountinfo"));
+            return mountinfo(procOf(process));
         } catch (IOException _) {
             return List.of(); // The process has ended.
         }
+    }
+
+    /** A mount point need not be UTF-8, and may have a carriage return. */
+    private static List<String> mountinfo(Path proc) throws IOException {
+        return Stream.of(
+                        new String(
+                                        Files.readAllBytes(proc.resolve("mountinfo")),
+                                        StandardCharsets.UTF_8)
+                                .split("\n", -1))
+                .filter(line -> !line.isEmpty())
+                .toList();
     }
 
     /** Whether this is the type of a mount of Keelfs. The option syncfs gives it the second one. */

@@ -166,6 +166,11 @@ public final class MountCommand implements Callable<Integer> {
             settings = new ClientSettings(config);
         }
         settings.set("volume", volume);
+        if (source.endsWith(":") || options.contains("snapshot=") || options.contains("subdir=")) {
+            // A script with an empty variable must not get the whole live volume.
+            throw new CliException(
+                    ExitCode.USAGE, "the name of the snapshot or directory is empty");
+        }
         if (parts.length > 1) {
             settings.set("subdir", "/" + parts[1]);
         }

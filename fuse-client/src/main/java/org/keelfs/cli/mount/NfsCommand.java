@@ -82,6 +82,7 @@ public final class NfsCommand {
                             exports,
                             recoveryDir == null ? before.recoveryDir() : checked(recoveryDir))
                     .apply();
+            warnOfNesting(exports);
             Predicate<NfsExport> isUnstable =
                     each -> each.mount().equals(mount) && !each.hasStableHandles();
             if (exports.stream().anyMatch(isUnstable)) {
@@ -106,6 +107,20 @@ public final class NfsCommand {
                         ExitCode.USAGE, "--recovery-dir takes letters, digits and . _ - /");
             }
             return real;
+        }
+
+        private static void warnOfNesting(List<NfsExport> exports) throws IOException {
+            for (NfsExport outer : exports) {
+                for (NfsExport inner : exports) {
+                    if (inner.readOnly()
+                            && !outer.readOnly()
+                            && outer.contains(inner.directory())) {
+                        System.err.printf(
+                                "warning: clients of %s can still change %s%n",
+                                outer.directory(), inner.directory());
+                    }
+                }
+            }
         }
     }
 

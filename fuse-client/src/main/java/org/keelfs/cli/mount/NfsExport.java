@@ -1,6 +1,8 @@
 package org.keelfs.cli.mount;
 
+import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Objects;
@@ -9,6 +11,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.session.VolumePath;
 
 /**
  * A directory that other hosts use over NFS.
@@ -91,6 +94,18 @@ record NfsExport(
     /** The network, {@code rw} or {@code ro}, and the directory. */
     String line() {
         return network + (readOnly ? " ro " : " rw ") + directory;
+    }
+
+    /**
+     * Whether clients reach a local path through this export. The path may be on another mount of
+     * the volume.
+     */
+    boolean contains(Path path) throws IOException {
+        return path.startsWith(directory)
+                || (VolumePath.onMount(directory.toString()) instanceof VolumePath top
+                        && VolumePath.onMount(path.toString()) instanceof VolumePath other
+                        && Objects.equals(top.volume(null), other.volume(null))
+                        && Collections.indexOfSubList(other.names(), top.names()) == 0);
     }
 
     /** The text of the list's file. */

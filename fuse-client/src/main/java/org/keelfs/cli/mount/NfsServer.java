@@ -126,7 +126,7 @@ record NfsServer(List<NfsExport> exports, @Nullable Path recoveryDir) {
      */
     private UUID prepare(Path directory) throws IOException {
         for (NfsExport export : exports) {
-            if (directory.startsWith(export.directory())) {
+            if (export.contains(directory)) {
                 throw new CliException(
                         ExitCode.USAGE,
                         "clients could move the recovery directory %s: it lies in the export %s"
@@ -150,10 +150,7 @@ record NfsServer(List<NfsExport> exports, @Nullable Path recoveryDir) {
         return UUID.fromString(Files.readSymbolicLink(owner).toString());
     }
 
-    /**
-     * The lock keeps a second server off the recovery records. A gateway that has lost it can write
-     * no more.
-     */
+    /** The lock keeps a second server off the recovery records. */
     private String command() {
         return (recoveryDir == null
                         ? ""

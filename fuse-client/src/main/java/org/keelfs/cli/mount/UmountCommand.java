@@ -13,6 +13,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.host.MountTable;
@@ -44,6 +45,9 @@ public final class UmountCommand implements Callable<Integer> {
     /** The kernel first sends dirty pages to the process of the mount. */
     private static final long COMMAND_TIMEOUT_S = 60;
 
+    /** A mount without a copy closes /dev/fuse within this time. */
+    private static final long DISCONNECT_S = 5;
+
     @Parameters(paramLabel = "DIR", description = "Mount point.")
     Path directory = Path.of("");
 
@@ -71,12 +75,13 @@ public final class UmountCommand implements Callable<Integer> {
         }
         Optional<Path> stateDir = MountTable.stateDirOf(process.get());
         if (!force) {
-            String device = Objects.requireNonNull(MountPoint.mountedOn(mountPoint)).device();
+            MountPoint.Mounted mounted = Objects.requireNonNull(MountPoint.mountedOn(mountPoint));
+            String device = mounted.device();
             var holders = new ArrayList<>(MountTable.holdersOf(device));
             unmount(mountPoint, false);
             // Another file system may get the device number at once.
             holders.retainAll(MountTable.holdersOf(device));
-            if (!holders.isEmpty()) {
+            if (!holders.isEmpty() || hasHiddenHolder(mounted, process.get())) {
                 leaveTo(holders, process.get());
                 return ExitCode.OK;
             }
@@ -98,8 +103,11 @@ public final class UmountCommand implements Callable<Integer> {
     }
 
     /** The process will not end now. So it saves everything on request. */
-    private void leaveTo(List<MountTable.Holder> holders, ProcessHandle server)
-            throws InterruptedException {
+    private void leaveTo(List<MountTable.Holder> holders, ProcessHandle server) {
+        if (holders.isEmpty()) {
+            System.err.println(
+                    "a mount namespace that no process shows still has the mount; see lsns -t mnt");
+        }
         for (MountTable.Holder each : holders) {
             System.err.println(
                     Printable.of(
@@ -112,21 +120,41 @@ public final class UmountCommand implements Callable<Integer> {
         System.err.printf(
                 "process %d serves it until the last copy is gone; %s can be mounted again%n",
                 server.pid(), directory);
-        try {
-            var _ =
-                    CompletableFuture.supplyAsync(
-                                    () ->
-                                            MountQuestions.ask(
-                                                    holders.getFirst().path(), MountInspector.SYNC),
-                                    task -> Thread.ofPlatform().daemon().start(task))
-                            .get(END_TIMEOUT_S, TimeUnit.SECONDS);
-        } catch (ExecutionException | TimeoutException _) {
+        if (!CompletableFuture.supplyAsync(
+                        () ->
+                                holders.stream()
+                                        .filter(each -> answers(each, MountInspector.CLUSTER))
+                                        .findFirst()
+                                        .or(() -> holders.stream().findFirst())
+                                        .filter(each -> answers(each, MountInspector.SYNC))
+                                        .isPresent(),
+                        task -> Thread.ofPlatform().daemon().start(task))
+                .completeOnTimeout(false, END_TIMEOUT_S, TimeUnit.SECONDS)
+                .join()) {
             throw new CliException(
                     ExitCode.UNSAVED,
                     "unmounted, but process "
                             + server.pid()
                             + " has not confirmed that everything is saved");
         }
+    }
+
+    /** False also if another file system covers this copy. */
+    private static boolean answers(MountTable.Holder holder, String question) {
+        try {
+            var _ = MountQuestions.ask(holder.path(), question);
+            return true;
+        } catch (FsException _) {
+            return false;
+        }
+    }
+
+    /** For example a process in a chroot, or a namespace without a process. */
+    private static boolean hasHiddenHolder(MountPoint.Mounted mounted, ProcessHandle server) {
+        if (MountPoint.exists(mounted)) {
+            server.onExit().completeOnTimeout(server, DISCONNECT_S, TimeUnit.SECONDS).join();
+        }
+        return MountPoint.exists(mounted) && MountTable.isConnected(server);
     }
 
     /** Without a mount, its process saves everything and ends. */

@@ -11,7 +11,7 @@ public final class Progress implements AutoCloseable {
     private final long totalBytes;
     private final TerminalLine line = new TerminalLine();
     private final long startNs = System.nanoTime();
-    private long drawnNs = startNs;
+    private long drawnNs = startNs - REDRAW_NS;
     private long bytes;
 
     /**

@@ -1,5 +1,6 @@
 package org.keelfs.cli.pack;
 
+import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
@@ -9,6 +10,7 @@ import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.cli.output.InterruptNotice;
 import org.keelfs.cli.output.Progress;
 import org.keelfs.cli.output.TerminalLine;
 import org.keelfs.cli.pack.PackTally.Omission;
@@ -53,6 +55,9 @@ final class PackRun {
             walk(trees, _ -> {}, file -> totalBytes.addAndGet(file.attributes.size()));
         }
         try (var progress = new Progress(path, totalBytes.get());
+                var _ =
+                        new InterruptNotice(
+                                "the packed chunks stay, and the next run goes on", Duration.ZERO);
                 var workers = new PackWorkers(packer)) {
             walk(trees, tally::omit, file -> start(file, workers, progress));
             workers.finish();
@@ -113,6 +118,7 @@ final class PackRun {
                     if (rest >= options.bytesMin()) {
                         long bytes = Math.min(rest, packer.chunkBytes());
                         skippedBytes.addAndGet(-bytes);
+                        progress.advance(0);
                         PackImage image = workers.take();
                         workers.start(
                                 image,

@@ -211,7 +211,7 @@ public final class SnapshotCommand {
                             () ->
                                     new CliException(
                                             ExitCode.NOT_FOUND,
-                                            "the volume %s has no snapshot '%s'"
+                                            "the volume %s has no snapshot '%s'; nothing is deleted"
                                                     .formatted(volume, name)));
         }
     }

@@ -130,6 +130,13 @@ public final class MountPoint {
         }
     }
 
+    /**
+     * Whether any mount namespace still has this file system. False also if fusectl does not tell.
+     */
+    public static boolean exists(Mounted mounted) {
+        return Files.exists(Mounting.abortFile(mounted));
+    }
+
     private static Path real(Path dir) {
         try {
             Path real = dir.toRealPath();

@@ -131,6 +131,26 @@ final class PackageTest {
             nfs-ls 'nfs://127.0.0.1/data?version=4' | grep " $(stat -c %s /data/release) release"
             keelfs nfs list | grep /data
             keelfs nfs remove /data
+            # One of two gateways runs only on request.
+            mkdir /data/part; touch /data/part/inner
+            keelfs nfs export /data/part --to 127.0.0.0/8 --recovery-dir /data/.recovery
+            if systemctl is-active keelfs-nfs; then exit 1; fi
+            systemctl start keelfs-nfs
+            timeout 60 sh -c 'until nfs-ls "nfs://127.0.0.1/data/part?version=4" | grep inner; do sleep 1; done'
+            rpcinfo -p | grep nlockmgr; rpcinfo -p | grep status
+            if flock -n /data/.recovery/lock true; then exit 1; fi
+            keelfs nfs remove /data/part
+            # A container keeps the mount of a subdirectory, while the host mounts a snapshot there.
+            mount -t keelfs main:/part/ /srv
+            unshare --mount sleep 600 & box=$!
+            keelfs snapshot create old
+            umount /srv
+            mount -t keelfs main:/part /srv -o snapshot=old
+            rm /proc/$box/root/srv/inner
+            kill $box
+            test -e /srv/inner
+            umount /srv
+            keelfs snapshot remove old
             chmod 755 /data
             echo small | keelfs put - small
             keelfs get small - | grep -x small

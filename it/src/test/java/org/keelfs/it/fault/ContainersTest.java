@@ -71,10 +71,11 @@ final class ContainersTest {
                 diff m.answers $N.answers; grep -q 'chown 34:34 f: 0' $N.answers
 
                 install -d -o 100000 -g 100000 $A/box
-                inside $A/box 'mkdir -p lower/{d,e} upper work merged out; touch lower/{d,e}/f; chown 33:33 lower/e/f
+                inside $A/box 'mkdir -p lower/{d,e,own} upper work merged out; touch lower/{d,e,own}/f; chown 33:33 lower/e/f
                     tar c --owner 5 --group 42 lower | tar x -C out
                     mount -c -t overlay overlay -o userxattr,lowerdir=lower,upperdir=upper,workdir=work merged
-                    rm -r merged/d; mkdir merged/d; setpriv --reuid 33 --regid 33 --clear-groups touch merged/e/f'
+                    rm -r merged/d; mkdir merged/d; setpriv --reuid 33 --regid 33 --clear-groups touch merged/e/f
+                    unshare --map-user=1000 --map-group=1000 touch merged/own/f & wait $!'
                 sync $A; is "$(stat -c %u:%g $B/box/{out/lower,upper/e/f} | xargs)" '100005:100042 100033:100033'
 
                 # The kernel checks fchmod(2) against the owner that it has seen last.
@@ -104,6 +105,8 @@ final class ContainersTest {
                 member() { (cd $top; setpriv --reuid 1000 --regid 1000 --groups $1 bash -ec "$2"); }
                 member 50 'cd team; echo x >f; chgrp 50 f; mv f g; rm -f old'; is "$(ls $B/team)" g
                 exits 1 member 51 'touch team/other'; exits 1 member 50 'chgrp 51 team/g'; exits 1 member 50 'chmod 777 team'
+                install -d -m 2770 -o 1000 -g 50 $A/own; member 50 'chmod o+r own; setfacl -m u:5:r own'; [ -g $B/own ]
+                member 51 'chmod o-r own'; [ ! -g $B/own ]
                 is $(grep -c 'pid=host' log) 1
 
                 program $top 'open F, ">$d/f"; $SIG{ALRM} = sub {}' 'alarm 1; syswrite F, "x"; print F->sync ? "stored" : $!'
@@ -116,10 +119,10 @@ final class ContainersTest {
     void theHostMountsAgainWhileAContainerHasTheOldMount() {
         run(
                 """
-                mkdir volume
+                odd=$'\\xff'; mkdir volume $odd; cleanup() { rmdir $odd; umount -l m; }
                 for end in container signal; do
                     mount_here main; old=$mounter
-                    unshare --mount sh -c "mount --bind m/$N volume; umount m; exec sleep 600" & box=$!
+                    unshare --mount sh -c "mount --bind m $odd; mount -t tmpfs cover $odd; mount --bind m/$N volume; umount m; exec sleep 600" & box=$!
                     await "grep -qx sleep /proc/$box/comm"; volume=/proc/$box/root$PWD/volume
                     exec 7>$volume/$end; flock 7; echo before >&7
                     exits 0 $KEELFS umount m 7>&-; says "process $box (sleep) still has the mount at $PWD/volume"
@@ -129,6 +132,17 @@ final class ContainersTest {
                     if [ $end = signal ]; then kill $old; else kill $box; fi
                     wait $old; ls m/$N/$end; $KEELFS umount m; wait $mounter
                 done
+                """);
+    }
+
+    @Test
+    void upMountsAgainWhileAContainerHasTheOldMount() {
+        run(
+                """
+                unshare --mount sleep 600 & box=$!; await "grep -qx sleep /proc/$box/comm"
+                old=$(<$D/pid/mount2.pid); $KEELFS umount $D/mnt2; ${KEELFS%/*}/up --dir $D
+                echo x >$B/f; is "$(</proc/$box/root$B/f)" x
+                kill $box; await "! grep -qs . /proc/$old/cmdline"
                 """);
     }
 
@@ -170,6 +184,7 @@ final class ContainersTest {
                 mkdir $A/a; echo one >$A/a/f; sync $A; admin quota set /$N/a --size 8M
                 exits 4 admin mount main:/$N/none m; says "no directory /$N/none"
                 exits 4 admin mount main m -o snapshot=none; says "no snapshot 'none'"
+                exits 2 admin mount main m -o snapshot=
                 mount_here main:/$N/a
                 is "$(df -BM --output=source,size m | tail -1 | xargs)" "keelfs:main:/$N/a 8M"
                 is "$(ls m) $(<m/f)" 'f one'; [ ! -e m/g ]

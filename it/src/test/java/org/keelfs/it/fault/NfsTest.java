@@ -77,7 +77,7 @@ final class NfsTest {
                 """
                 export+=" --recovery-dir /mnt/$N.recovery"
                 cleanup() { umount -l other; remount3; }
-                start_gateway one $D/mnt3 "! $export/../$N/inside && $export"; grep 'lies in the export' one/said
+                start_gateway one $D/mnt3 "! $export/../$N/inside && mount --bind /mnt/$N /srv && ! ${export% *} /srv/x && umount /srv && $export"; grep 'lies in the export' one/said
                 for v in 3 4; do
                     client_mount $v /mnt/$N $v
                     client "cd /mnt/$v; exec 7>log$v; flock 7; n=0
@@ -111,6 +111,21 @@ final class NfsTest {
                     client_mount $v /mnt/$N first$v; client_mount $v /srv/$N/second second$v
                     is "$(client "cat /mnt/{first,second}$v/f" | xargs)" 'first second'
                 done
+                """);
+    }
+
+    @Test
+    void aClientWaitsWhenOnlyTheMountDies() {
+        run(
+                """
+                # This mount belongs to the gateway, but needs the network of the cluster.
+                own="umount /mnt; nsenter --net=/dev/fd/9 $KEELFS mount main /mnt --dir $D &
+                    (until [ -e crash ]; do sleep 0.1; done; rm crash; kill -9 \\$!) &
+                    until [ -e /mnt/$N ]; do sleep 0.1; done"
+                exec 9</proc/self/ns/net; start_gateway one $D/mnt2 "$own; $export"; client_mount 4 /mnt/$N 4
+                client 'cd /mnt/4; exec 7>log; until [ -e /run/stop ]; do echo x >&7; sync log; done' & writer=$!
+                await "[ -s $A/log ]"; touch crash; await "! kill -0 $gateway 2>/dev/null"
+                start_gateway one $D/mnt2 "$own"; client 'touch /run/stop'; wait $writer
                 """);
     }
 }
