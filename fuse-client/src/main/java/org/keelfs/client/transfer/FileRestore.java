@@ -36,7 +36,7 @@ final class FileRestore {
      * A larger file whose times do not tell is cloned again. That costs less than to compare its
      * bytes.
      */
-    static final int COMPARED_BYTES_MAX = 1 << 20;
+    private static final int COMPARED_BYTES_MAX = 1 << 20;
 
     private final ClientStack client;
     private final Volume tree;

@@ -108,14 +108,18 @@ public final class RestorePreview {
         }
     }
 
-    /** The mtime of a directory only repeats what its names tell. */
+    /**
+     * The mtime of a directory only repeats what its names tell. Bytes are read only if the chunks
+     * differ.
+     */
     private boolean isSame(Attributes then, Attributes now) {
         if (then.isDirectory() && now.isDirectory()) {
             return FileComparison.hasSameRights(then, now) && comparison.hasSameXattrs(then, now);
         }
         return isLinkedAlike(then, now)
                 && isLinkedAlike(now, then)
-                && comparison.hasSameContents(then, now, FileRestore.COMPARED_BYTES_MAX)
+                && (comparison.hasSameContents(then, now, 0)
+                        || comparison.hasSameContents(then, now, Long.MAX_VALUE))
                 && comparison.hasSameAttributes(then, now);
     }
 
