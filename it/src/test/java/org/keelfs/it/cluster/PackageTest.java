@@ -137,7 +137,7 @@ final class PackageTest {
             if systemctl is-active keelfs-nfs; then exit 1; fi
             systemctl start keelfs-nfs
             timeout 60 sh -c 'until nfs-ls "nfs://127.0.0.1/data/part?version=4" | grep inner; do sleep 1; done'
-            rpcinfo -p | grep nlockmgr; rpcinfo -p | grep status
+            rpcinfo -p | grep nlockmgr; systemctl is-active rpc-statd
             if flock -n /data/.recovery/lock true; then exit 1; fi
             keelfs nfs remove /data/part
             # A container keeps the mount of a subdirectory, while the host mounts a snapshot there.
@@ -258,7 +258,7 @@ final class PackageTest {
         Map<String, String> environment = new TreeMap<>();
         environment.put("JAVA_HOME", System.getProperty("java.home"));
         String debian =
-                "debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,fuse3,libisal2,procps,nfs-ganesha,nfs-ganesha-vfs,libnfs-utils stable '%s'"
+                "debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,fuse3,libisal2,procps,netbase,nfs-ganesha,nfs-ganesha-vfs,libnfs-utils stable '%s'"
                         .formatted(host);
         String build = "unset KEELFS_CLASSPATH KEELFS_TRAIN; scripts/package";
         String built;
