@@ -81,9 +81,15 @@ public final class UmountCommand implements Callable<Integer> {
             unmount(mountPoint, false);
             // Another file system may get the device number at once.
             holders.retainAll(MountTable.holdersOf(device));
-            if (!holders.isEmpty() || hasHiddenHolder(mounted, process.get())) {
+            if (!holders.isEmpty()) {
                 leaveTo(holders, process.get());
                 return ExitCode.OK;
+            }
+            if (hasHiddenHolder(mounted, process.get())) {
+                System.err.println(
+                        "waiting for a mount namespace that still has the mount (see lsns -t mnt); "
+                                + directory
+                                + " can be mounted again");
             }
         } else if (!process.get().destroy()) {
             throw new CliException(
@@ -104,10 +110,6 @@ public final class UmountCommand implements Callable<Integer> {
 
     /** The process will not end now. So it saves everything on request. */
     private void leaveTo(List<MountTable.Holder> holders, ProcessHandle server) {
-        if (holders.isEmpty()) {
-            System.err.println(
-                    "a mount namespace that no process shows still has the mount; see lsns -t mnt");
-        }
         for (MountTable.Holder each : holders) {
             System.err.println(
                     Printable.of(
