@@ -144,7 +144,7 @@ final class PackageTest {
             mount -t keelfs main:/part/ /srv
             unshare --mount sleep 600 & box=$!
             keelfs snapshot create old
-            umount /srv
+            umount /srv 2>&1 | grep "process $box (sleep) still has"
             mount -t keelfs main:/part /srv -o snapshot=old
             rm /proc/$box/root/srv/inner
             kill $box
