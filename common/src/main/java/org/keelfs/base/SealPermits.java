@@ -20,8 +20,17 @@ public final class SealPermits {
     private final LinkedHashSet<CompletableFuture<Void>> waiting = new LinkedHashSet<>();
 
     @GuardedBy("this")
-    private int free =
-            Math.clamp(Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_PERMIT, 2, PERMITS_MAX);
+    private int free;
+
+    /** As many permits as the heap allows. */
+    public SealPermits() {
+        this(PERMITS_MAX);
+    }
+
+    /** The same with a lower limit, of at least 2. */
+    public SealPermits(int permitsMax) {
+        free = Math.clamp(Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_PERMIT, 2, permitsMax);
+    }
 
     /**
      * Completes when the caller has a permit. Pass the result to {@link #release} once, in any

@@ -31,7 +31,7 @@ public class ChunkRequest {
 
     int attempts;
 
-    /** Chunks in a fresh epoch of readers, which nodes seal before they are copied. */
+    /** Chunks in a fresh epoch of readers, which the server seals before they are copied. */
     final List<ChunkAnswer> unsettled = new ArrayList<>();
 
     /** Files that need a recall before a SHARED epoch is drawn. */
@@ -45,7 +45,7 @@ public class ChunkRequest {
      *
      * @param hint for the seal of a fresh epoch
      * @param before for a writer that takes an epoch over
-     * @param settles the change draws an epoch that a node seals, and is no answer yet
+     * @param settles the change draws an epoch that the server seals, and is no answer yet
      */
     record Pending(
             ChunkChange change, @Nullable Hint hint, @Nullable WholeChunk before, boolean settles) {
@@ -76,8 +76,8 @@ public class ChunkRequest {
     }
 
     /**
-     * Whether the session may seal the chunk itself. A sealer decides the contents, so a node seals
-     * for the others.
+     * Whether the session may seal the chunk itself. A sealer decides the contents, so the server
+     * seals for the others.
      */
     public final boolean maySeal(ChunkRow row) {
         return !rights.isLimited() || row.lastWriter() == session.value();
@@ -109,7 +109,7 @@ public class ChunkRequest {
         return all;
     }
 
-    /** The chunks that the driver must have sealed by nodes now, and record OPEN. */
+    /** The chunks that the driver must seal now, and record OPEN. */
     public final List<ChunkAnswer> unsettled() {
         return List.copyOf(unsettled);
     }

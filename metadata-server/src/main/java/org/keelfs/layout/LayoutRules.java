@@ -125,8 +125,8 @@ public class LayoutRules {
             // Otherwise a busy reader could end each SHARED epoch before it is OPEN.
             return LayoutDecision.WAIT;
         }
-        if (ask.want().use() == Use.FREEZE && row.opened() && row.exposed()) {
-            // The last writer could change the clone with its capability.
+        if (row.opened() && row.exposed()) {
+            // The last writer could use its capability to change what this session reads or clones.
             return LayoutDecision.FRESH;
         }
         if (!fits) {

@@ -57,7 +57,7 @@ public final class LayoutTable<R extends ChunkRequest> {
     /** Times that a chunk is decided anew because another request changed it in between. */
     static final int ATTEMPTS_MAX = 4;
 
-    /** The sealer of an epoch that the server has a node seal. No session has this number. */
+    /** The sealer of an epoch that the server seals. No session has this number. */
     private static final SessionId SERVER = new SessionId(0);
 
     /** Seals that never ended are forgotten after this. The next asker draws a fresh epoch. */
@@ -114,10 +114,7 @@ public final class LayoutTable<R extends ChunkRequest> {
         RECORD,
         /** Have its needs met, call {@link ChunkRequest#onRecalled}, and decide again. */
         RECALL,
-        /**
-         * Have nodes seal its unsettled chunks, call {@link ChunkRequest#onSettled}, and decide
-         * again.
-         */
+        /** Seal its unsettled chunks, call {@link ChunkRequest#onSettled}, and decide again. */
         SETTLE,
         /** The request waits. A later call of the table returns it. */
         WAIT
@@ -181,6 +178,7 @@ public final class LayoutTable<R extends ChunkRequest> {
         if (row == null
                 || !row.opened()
                 || row.lastWriter() != 0
+                || row.exposed()
                 || request.rights.isLimited()
                 || want.inode().isInSnapshot()
                 || leases.held(request.session, want.inode()).mode() != LeaseMode.READ
@@ -375,7 +373,7 @@ public final class LayoutTable<R extends ChunkRequest> {
         }
         Sealing sealing = sealings.get(row.id());
         return switch (decision) {
-            // A second order to a node would be a second sealer (R3).
+            // A second seal by the server would be a second sealer (R3).
             case CONTINUE_SEAL ->
                     request.maySeal(row)
                             ? ChunkAnswer.of(row, sealing == null ? null : sealing.hint())

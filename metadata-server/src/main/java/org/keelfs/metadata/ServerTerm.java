@@ -13,7 +13,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.keelfs.base.Clock;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
 import org.keelfs.base.InvariantViolation;
+import org.keelfs.base.SealPermits;
 import org.keelfs.base.SerialExecutor;
 import org.keelfs.lease.LeaseTable;
 import org.keelfs.lease.LeaseTableConfig;
@@ -23,12 +26,14 @@ import org.keelfs.metadata.audit.AuditedCalls;
 import org.keelfs.metadata.log.MetadataGroup;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.nodes.ChunkSealer;
 import org.keelfs.metadata.restore.LogMarks;
 import org.keelfs.metadata.service.ServerDisk;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metrics.Meters;
 import org.keelfs.metrics.RpcMetrics;
 import org.keelfs.process.HeapLimit;
+import org.keelfs.replica.ReplicaClient;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcRequest;
@@ -46,6 +51,9 @@ import org.slf4j.LoggerFactory;
  * A single server has one term. Thread-safe.
  */
 final class ServerTerm implements RpcHandler, AutoCloseable {
+    /** Each has up to 8 MiB in flight. The server has 128 MiB of direct memory. */
+    private static final int SEALS_WITH_BYTES_MAX = 4;
+
     private static final Logger LOG = LoggerFactory.getLogger(ServerTerm.class);
 
     /** With more leases a full collection takes nearly as long as an election timeout. */
@@ -175,6 +183,31 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         return opened(transport.connectToNode(node.name(), node.host(), node.port(), 1));
     }
 
+    /** Its connections are its own: bytes must not delay the probes of nodes. */
+    private ChunkSealer sealer() {
+        var replicas =
+                opened(
+                        new ReplicaClient(
+                                node ->
+                                        transport.connectToNode(
+                                                node.getName(), node.getHost(), node.getPort(), 1),
+                                new SealPermits(SEALS_WITH_BYTES_MAX)));
+        ExecutorService threads =
+                Executors.newThreadPerTaskExecutor(
+                        Thread.ofVirtual().name("chunk-sealer").factory());
+        opened(threads::shutdownNow);
+        return plan ->
+                CompletableFuture.supplyAsync(
+                        () -> {
+                            try {
+                                return replicas.seal(plan, () -> {});
+                            } catch (InterruptedException e) {
+                                throw new FsException(Errno.EAGAIN, "the term has ended", e);
+                            }
+                        },
+                        threads);
+    }
+
     private RpcHandler wire(MetadataLog log, CapabilityKeys keys, ServerDisk disk) {
         var context = new ServiceContext(log, this::execute, Clock.SYSTEM);
         var settings =
@@ -190,7 +223,12 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         opened(readers::shutdownNow);
         var around =
                 new TermServices.Environment(
-                        group, disk, this::connect, readers, readerThread("metadata-census"));
+                        group,
+                        disk,
+                        this::connect,
+                        sealer(),
+                        readers,
+                        readerThread("metadata-census"));
         var credentials =
                 new TermServices.Credentials(
                         keys,

@@ -38,6 +38,7 @@ import org.keelfs.metadata.lock.LockDriver;
 import org.keelfs.metadata.log.MetadataGroup;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.nodes.ChunkSealer;
 import org.keelfs.metadata.nodes.MissedWriteTracker;
 import org.keelfs.metadata.nodes.NodeArrival;
 import org.keelfs.metadata.nodes.NodeLinks;
@@ -125,6 +126,7 @@ public final class TermServices {
             MetadataGroup group,
             ServerDisk disk,
             Function<NodeRow, RpcClient> connect,
+            ChunkSealer sealer,
             Executor readers,
             Executor census) {}
 
@@ -179,7 +181,7 @@ public final class TermServices {
         epochs = ReserveEpochsTransaction.epochsOf(log);
         incarnation = epochs.first();
         nodes = new NodeTable(log.read(Tables::nodes), settings.heartbeatNs(), clock.nanoTime());
-        links = new NodeLinks(around.connect(), nodes, credentials.subject());
+        links = new NodeLinks(around.connect(), around.sealer(), nodes, credentials.subject());
         issuer = new CapabilityIssuer(credentials.keys(), clock, settings.capabilityMs());
         var census = new ReplicaCensus(context, nodes, around.census());
 

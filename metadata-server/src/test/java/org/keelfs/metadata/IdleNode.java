@@ -1,9 +1,16 @@
 package org.keelfs.metadata;
 
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
+
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Queue;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.register.Digest;
+import org.keelfs.register.RegisterReply;
+import org.keelfs.register.RegisterRequest;
 import org.keelfs.rpc.RpcAuthority;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcMethod;
@@ -12,6 +19,8 @@ import org.keelfs.rpc.RpcServer;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.RpcTransport;
 import org.keelfs.security.tls.TlsIdentity;
+import org.keelfs.wire.RegisterCodec;
+import org.keelfs.wire.SectorAnswer;
 import org.keelfs.wire.proto.NodeProto.SectorBatchReply;
 import org.keelfs.wire.proto.NodeProto.SectorBatchRequest;
 
@@ -28,6 +37,9 @@ final class IdleNode implements AutoCloseable {
 
     /** Where questions about chunks wait for the test. Null: they fail. */
     volatile @Nullable Queue<RpcRequest> queries;
+
+    /** Whether it takes part in seals, as an empty replica. */
+    volatile boolean votes;
 
     IdleNode(TlsIdentity identity) throws IOException {
         transport = new RpcTransport(identity, RpcConfig.DEFAULT.withEventLoops(1));
@@ -50,12 +62,35 @@ final class IdleNode implements AutoCloseable {
         } else if (request.method() == RpcMethod.SECTORS
                 && queries instanceof Queue<RpcRequest> held) {
             held.add(request);
+        } else if (request.method() == RpcMethod.SECTORS && votes) {
+            vote(request);
         } else if (request.method() == RpcMethod.MOVE_CHUNK
                 && moves instanceof Queue<RpcRequest> held) {
             held.add(request);
         } else {
             request.fail(RpcStatus.UNREACHABLE, "this node has no store");
         }
+    }
+
+    private static void vote(RpcRequest request) {
+        var answers = new ArrayList<SectorAnswer>();
+        for (var each :
+                assertDoesNotThrow(
+                        () ->
+                                RegisterCodec.decodeRequests(
+                                        request.decode(SectorBatchRequest.parser()),
+                                        request.payload()))) {
+            answers.add(
+                    new SectorAnswer.Replied(
+                            switch (each.request()) {
+                                case RegisterRequest.Promise _ ->
+                                        new RegisterReply.Promised(0, Digest.EMPTY);
+                                case RegisterRequest.Install _ -> new RegisterReply.Applied(0);
+                                default ->
+                                        new RegisterReply.StampsAnswer(List.of(), 0, Digest.EMPTY);
+                            }));
+        }
+        request.reply(RegisterCodec.encodeReplies(answers).message());
     }
 
     int port() {

@@ -36,6 +36,7 @@ import org.keelfs.wire.proto.MetadataProto.LayoutReply;
 import org.keelfs.wire.proto.MetadataProto.LayoutRequest;
 import org.keelfs.wire.proto.MetadataProto.LayoutWant;
 import org.keelfs.wire.proto.MetadataProto.MoveChunkReply;
+import org.keelfs.wire.proto.MetadataProto.MoveChunkRequest;
 import org.keelfs.wire.proto.MetadataProto.NodeDuty;
 import org.keelfs.wire.proto.MetadataProto.NodeReply;
 import org.keelfs.wire.proto.MetadataProto.NodeState;
@@ -45,6 +46,7 @@ import org.keelfs.wire.proto.MetadataProto.StatfsReply;
 import org.keelfs.wire.proto.MetadataProto.StatfsRequest;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 import org.keelfs.wire.proto.MetadataProto.StatusRequest;
+import org.keelfs.wire.proto.NodeProto.Capability;
 
 /**
  * The status and the orders of administrators go by what nodes answer and by what can be placed.
@@ -340,6 +342,7 @@ final class NodeHealthTest {
         add(8);
         var moves = new LinkedBlockingQueue<RpcRequest>();
         ports.getLast().moves = moves;
+        ports.forEach(port -> port.votes = true);
         assertEquals(0, order("node1", NodeDuty.DRAINED).getErrno());
         Objects.requireNonNull(moves.poll(10, TimeUnit.SECONDS))
                 .reply(MoveChunkReply.getDefaultInstance());
@@ -354,6 +357,34 @@ final class NodeHealthTest {
                 List.of(1, 2, 3),
                 mount.layout(file, 0, true, 0).getReplicasList().stream()
                         .map(r -> r.getNode())
+                        .toList());
+    }
+
+    /** With a later epoch, a malicious node could install an empty chunk on all replicas. */
+    @Test
+    void aNodeThatJoinsGetsOnlyCapabilitiesOfEpochZero() throws Exception {
+        add(8, 8, 8);
+        long file = newChunk().getInode();
+        add(8);
+        var moves = new LinkedBlockingQueue<RpcRequest>();
+        ports.getLast().moves = moves;
+        ports.forEach(port -> port.votes = true);
+        assertEquals(0, order("node1", NodeDuty.DRAINED).getErrno());
+        for (String step : List.of("copy", "repair")) {
+            RpcRequest order = Objects.requireNonNull(moves.poll(10, TimeUnit.SECONDS), step);
+            for (var replica : order.decode(MoveChunkRequest.parser()).getReplicasList()) {
+                assertEquals(
+                        0,
+                        Capability.parseFrom(replica.getCapability().getCapability()).getEpoch(),
+                        step);
+            }
+            order.reply(MoveChunkReply.getDefaultInstance());
+        }
+        assertEquals(
+                List.of(2, 3, 4),
+                mount.layout(file, 0, true, 0).getReplicasList().stream()
+                        .map(r -> r.getNode())
+                        .sorted()
                         .toList());
     }
 

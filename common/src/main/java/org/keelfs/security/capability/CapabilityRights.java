@@ -15,7 +15,8 @@ public final class CapabilityRights {
     public static final int SEAL = 4;
 
     /**
-     * Rights of a node that heals a chunk. Only they allow the epoch 0, which no later epoch ends.
+     * Rights for healing. A node gets them only in the epoch 0, in which they change nothing. Only
+     * they allow the epoch 0, which no later epoch ends.
      */
     public static final int HEAL = 8;
 

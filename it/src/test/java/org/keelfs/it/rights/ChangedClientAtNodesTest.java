@@ -1,5 +1,6 @@
 package org.keelfs.it.rights;
 
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -16,6 +17,8 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.Tags;
@@ -128,7 +131,7 @@ final class ChangedClientAtNodesTest {
             assertChangesNothing(attacker, attacker.layout(inode, false, want -> want));
             Layout fresh =
                     attacker.layout(inode, false, want -> want.setNewEpoch(true).setChange(true));
-            assertTrue(fresh.getOpen(), "a node has sealed it");
+            assertTrue(fresh.getOpen(), "the server has sealed it");
             assertTrue(versions(attacker.send(fresh, read(fresh, fresh.getEpoch()))).size() >= 2);
             assertChangesNothing(attacker, fresh);
         }
@@ -209,8 +212,43 @@ final class ChangedClientAtNodesTest {
         assertTrue(stored("copy").startsWith("first\n"));
     }
 
+    private static long staleReplicas(RawSession attacker, Layout layout) throws Exception {
+        return attacker.send(layout, read(layout, layout.getEpoch())).stream()
+                .filter(answer -> answer instanceof SectorAnswer.Replied(RegisterReply.Stale _))
+                .count();
+    }
+
     @Test
-    void nodesSealForAReaderWhileANodeIsDeadAndHealingIsPaused() throws Exception {
+    void aFormerWriterDoesNotChangeWhatRootHasRead() throws Exception {
+        long inode = file("delivered", "666");
+        try (var attacker = new RawSession(cluster, "attacker")) {
+            Layout layout = attacker.layout(inode, true, want -> want.setChange(true));
+            attacker.handOvers = List.of(layout.getBefore());
+            assertEquals("first\n", sh("chmod 600 delivered; cat delivered"));
+            attacker.send(layout, erase(attacker, layout, false));
+        }
+        assertEquals("first\n", stored("delivered"));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"lease", "session"})
+    void aCapabilityEndsSoonAfterIts(String right) throws Exception {
+        long inode = file(right, "666");
+        try (var attacker = new RawSession(cluster, "attacker")) {
+            Layout layout = attacker.layout(inode, true, want -> want.setChange(true));
+            await().during(Duration.ofMillis(500))
+                    .until(() -> staleReplicas(attacker, layout) == 0);
+            if (right.equals("lease")) {
+                sh("chmod 600 lease");
+            } else {
+                attacker.end();
+            }
+            await().until(() -> staleReplicas(attacker, layout) >= 2);
+        }
+    }
+
+    @Test
+    void theServerSealsForAReaderWhileANodeIsDeadAndHealingIsPaused() throws Exception {
         cluster.admin("heal", "pause").orThrow();
         cluster.kill9("node2");
         try (var attacker = new RawSession(cluster, "attacker")) {

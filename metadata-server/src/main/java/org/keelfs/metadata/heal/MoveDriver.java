@@ -48,7 +48,7 @@ import org.keelfs.wire.proto.MetadataProto.MoveChunkRequest;
 import org.keelfs.wire.proto.MetadataProto.Replica;
 
 /**
- * Orders a storage node to copy and seal a chunk, and records the result (R9). Confined to the
+ * Orders a storage node to copy a chunk, seals it, and records the result (R9). Confined to the
  * service's executor.
  */
 final class MoveDriver {
@@ -58,8 +58,8 @@ final class MoveDriver {
     /** Other requests for the chunk wait for this long at most. */
     private static final long CHANGE_TIMEOUT_MS = 5_000;
 
-    /** The same where replicas are healed: the seal may carry a whole chunk to each. */
-    private static final long HEAL_TIMEOUT_MS = 25_000;
+    /** The same for the repair of sectors behind a seal, which may wait behind copies. */
+    private static final long REPAIR_TIMEOUT_MS = 25_000;
 
     /** The same whatever the progress is, for a seal that has little to carry. */
     private static final long CLOSED_MS_MAX = 7_000;
@@ -131,12 +131,7 @@ final class MoveDriver {
                 copied =
                         copied.thenComposeAsync(
                                 bytes ->
-                                        order(
-                                                        row,
-                                                        node,
-                                                        null,
-                                                        copying(bytesPerSecond),
-                                                        COPY_TIMEOUT_MS)
+                                        order(row, node, copying(bytesPerSecond))
                                                 .thenApply(reply -> bytes + reply.getBytes()),
                                 executor);
             }
@@ -153,12 +148,7 @@ final class MoveDriver {
      * chunk, which stays as it is.
      */
     CompletableFuture<OptionalLong> moveIfSmall(ChunkRow row, Reseal move, long bytesPerSecond) {
-        return order(
-                        row,
-                        move.sealer(),
-                        null,
-                        copying(bytesPerSecond).setSmall(true),
-                        COPY_TIMEOUT_MS)
+        return order(row, move.repairer(), copying(bytesPerSecond).setSmall(true))
                 .thenComposeAsync(
                         reply ->
                                 reply.getLarge()
@@ -247,7 +237,7 @@ final class MoveDriver {
          * epoch.
          */
         private CompletableFuture<MoveChunkReply> orderInFreshEpoch(ChunkRow row, NodeId member) {
-            var open = Reseal.open(row.replicas(), reseal.sealer());
+            var open = Reseal.open(row.replicas(), reseal.repairer());
             return whileClosed(
                             row,
                             open,
@@ -336,7 +326,7 @@ final class MoveDriver {
      * no good copy.
      */
     CompletableFuture<Long> repairSectors(ChunkRow row, NodeId node) {
-        return order(row, node, null, copying(0), COPY_TIMEOUT_MS)
+        return order(row, node, copying(0))
                 .thenApplyAsync(
                         reply -> {
                             if (reply.getLostSectors() > 0 && reply.getUnanswered()) {
@@ -370,14 +360,24 @@ final class MoveDriver {
     /** Seals the chunk, and puts the new set into effect. */
     private CompletableFuture<Void> sealIn(
             ChunkRow fresh, Reseal reseal, boolean small, boolean prepared) {
-        long timeoutMs = reseal.whole().isEmpty() ? CHANGE_TIMEOUT_MS : HEAL_TIMEOUT_MS;
-        var sealed =
-                order(
-                        fresh,
-                        reseal.sealer(),
-                        reseal,
+        var plan =
+                withReplicas(
                         MoveChunkRequest.newBuilder().setSmall(small),
-                        timeoutMs);
+                        fresh,
+                        reseal,
+                        links.subject());
+        CompletableFuture<Digest> digest = links.seal(complete(plan, fresh));
+        // A source may have lost sectors that a leaving replica has.
+        var repair = MoveChunkRequest.newBuilder().setSmall(small).setRepairSectors(true);
+        CompletableFuture<MoveChunkReply> sealed =
+                digest.thenComposeAsync(
+                        _ ->
+                                send(
+                                        fresh,
+                                        reseal.repairer(),
+                                        REPAIR_TIMEOUT_MS,
+                                        subject -> withReplicas(repair, fresh, null, subject)),
+                        executor);
         if (prepared) {
             after(CLOSED_MS_MAX)
                     .execute(
@@ -389,13 +389,14 @@ final class MoveDriver {
         return sealed.thenComposeAsync(
                 reply -> {
                     requireWanted(fresh.replicas(), reseal.to());
-                    var there = reply.getDigest();
-                    var digest = new Digest(there.getHigh(), there.getLow());
-                    return layouts.commitChange(fresh, reseal.to(), digest)
+                    return layouts.commitChange(fresh, reseal.to(), digest.join())
                             .thenAcceptAsync(
                                     row ->
                                             onCommitted(
-                                                    fresh.replicas(), row, reseal.sealer(), reply),
+                                                    fresh.replicas(),
+                                                    row,
+                                                    reseal.repairer(),
+                                                    reply),
                                     executor);
                 },
                 executor);
@@ -411,10 +412,11 @@ final class MoveDriver {
         }
     }
 
-    /** Orders the leaving nodes to delete their replicas, unless the sealer lacks sectors. */
-    private void onCommitted(ReplicaSet before, ChunkRow row, NodeId sealer, MoveChunkReply reply) {
+    /** Orders the leaving nodes to delete their replicas, unless the repairer lacks sectors. */
+    private void onCommitted(
+            ReplicaSet before, ChunkRow row, NodeId repairer, MoveChunkReply reply) {
         if (!reply.getUnanswered()) {
-            lost.onSearched(row.id(), sealer, reply, clock.nanoTime());
+            lost.onSearched(row.id(), repairer, reply, clock.nanoTime());
         }
         if (reply.getLostSectors() == 0) {
             before.nodes().stream()
@@ -473,19 +475,15 @@ final class MoveDriver {
     }
 
     /**
-     * Orders a node to copy the chunk, or to seal it.
+     * Orders a node to copy the chunk, or a member to repair its sectors.
      *
-     * @param reseal null to copy
      * @param order with the fields that do not follow from the row
      */
     private CompletableFuture<MoveChunkReply> order(
-            ChunkRow row,
-            NodeId target,
-            @Nullable Reseal reseal,
-            MoveChunkRequest.Builder order,
-            long timeoutMs) {
-        order.setRepairSectors(reseal == null && row.replicas().contains(target));
-        return send(row, target, timeoutMs, subject -> withReplicas(order, row, reseal, subject));
+            ChunkRow row, NodeId target, MoveChunkRequest.Builder order) {
+        order.setRepairSectors(row.replicas().contains(target));
+        return send(
+                row, target, COPY_TIMEOUT_MS, subject -> withReplicas(order, row, null, subject));
     }
 
     /**
@@ -503,17 +501,22 @@ final class MoveDriver {
                     new FsException(
                             Errno.EIO, NodeNames.in(nodes).of(target) + " is not connected"));
         }
-        MoveChunkRequest request =
-                order.apply(subject)
-                        .setChunk(row.id().value())
-                        .setFamily(row.keyId())
-                        .setSectors(CHUNK_SECTORS_MAX)
-                        .setEpoch(row.epoch())
-                        .setCopy(row.origin() != null)
-                        .build();
-        return client.call(Rpcs.MOVE_CHUNK, request, timeoutMs).thenApply(MoveDriver::taken);
+        return client.call(Rpcs.MOVE_CHUNK, complete(order.apply(subject), row), timeoutMs)
+                .thenApply(MoveDriver::taken);
     }
 
+    private static MoveChunkRequest complete(MoveChunkRequest.Builder order, ChunkRow row) {
+        return order.setChunk(row.id().value())
+                .setFamily(row.keyId())
+                .setSectors(CHUNK_SECTORS_MAX)
+                .setEpoch(row.epoch())
+                .setCopy(row.origin() != null)
+                .build();
+    }
+
+    /**
+     * @param reseal null for an order to a node
+     */
     private MoveChunkRequest.Builder withReplicas(
             MoveChunkRequest.Builder order,
             ChunkRow row,

@@ -7,14 +7,14 @@ import org.keelfs.model.ReplicaSet;
 /**
  * A seal of a chunk that changes its replicas.
  *
- * @param sealer the node that carries it out
+ * @param repairer the node that repairs its damaged sectors after the seal
  * @param voters replicas that decide about the contents
  * @param to the replica set from now on
  * @param whole members that have to be sealed, beyond a majority
  * @param rescues whether the voters decide alone, although they are non-voting or no majority
  */
 public record Reseal(
-        NodeId sealer, List<NodeId> voters, ReplicaSet to, List<NodeId> whole, boolean rescues) {
+        NodeId repairer, List<NodeId> voters, ReplicaSet to, List<NodeId> whole, boolean rescues) {
     /** All replicas vote, and one of them gets another node. */
     static Reseal move(ReplicaSet from, NodeId out, NodeId target) {
         var to = from.nodes().stream().map(node -> node.equals(out) ? target : node).toList();
@@ -22,14 +22,14 @@ public record Reseal(
     }
 
     /** All replicas vote and stay. */
-    static Reseal open(ReplicaSet set, NodeId sealer) {
-        return new Reseal(sealer, set.nodes(), set, List.of(), false);
+    static Reseal open(ReplicaSet set, NodeId repairer) {
+        return new Reseal(repairer, set.nodes(), set, List.of(), false);
     }
 
     /** The same seal, which does not wait for this member. */
     Reseal without(NodeId member) {
         return new Reseal(
-                sealer,
+                repairer,
                 voters,
                 to,
                 whole.stream().filter(node -> !node.equals(member)).toList(),

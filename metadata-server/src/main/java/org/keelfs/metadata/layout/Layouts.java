@@ -76,7 +76,8 @@ public final class Layouts {
     private final LeaseDriver recalls;
     private final CapabilityIssuer issuer;
     private final LayoutTable<Work> table;
-    private final NodeSeals seals;
+    private final ServerSeals seals;
+    private final FormerWriters formerWriters;
 
     /** Requests of sessions whose leases are not all known yet after a restart. */
     private List<Work> parked = new ArrayList<>();
@@ -97,7 +98,8 @@ public final class Layouts {
         this.nodes = nodes;
         this.leases = leases;
         this.issuer = issuer;
-        this.seals = new NodeSeals(context, nodes, links, issuer);
+        this.seals = new ServerSeals(context, nodes, links, issuer);
+        this.formerWriters = new FormerWriters(context, leases, this::sealForReaders);
         this.table =
                 new LayoutTable<>(
                         leases,
@@ -316,7 +318,7 @@ public final class Layouts {
     }
 
     private void settle(Work work) {
-        var sealed = work.unsettled().stream().map(chunk -> sealedByNode(chunk, true)).toList();
+        var sealed = work.unsettled().stream().map(chunk -> sealedByServer(chunk, true)).toList();
         var _ =
                 CompletableFuture.allOf(sealed.toArray(CompletableFuture<?>[]::new))
                         .thenRunAsync(
@@ -330,7 +332,7 @@ public final class Layouts {
                                 executor);
     }
 
-    /** Answers when nodes have sealed the chunks that the session may not seal. */
+    /** Answers when the server has sealed the chunks that the session may not seal. */
     private void answer(Work work) {
         List<CompletableFuture<ChunkAnswer>> answers =
                 work.answers().stream().map(answer -> sealedFor(work, answer)).toList();
@@ -356,10 +358,10 @@ public final class Layouts {
         if (row == null || row.opened() || work.maySeal(row)) {
             return CompletableFuture.completedFuture(answer);
         }
-        return sealedByNode(answer, false);
+        return sealedByServer(answer, false);
     }
 
-    private CompletableFuture<ChunkAnswer> sealedByNode(ChunkAnswer answer, boolean beforeCopy) {
+    private CompletableFuture<ChunkAnswer> sealedByServer(ChunkAnswer answer, boolean beforeCopy) {
         ChunkRow row = Objects.requireNonNull(answer.chunk());
         return seals.seal(row, answer.hint(), beforeCopy)
                 .thenComposeAsync(
@@ -384,6 +386,23 @@ public final class Layouts {
                                     opened == null ? Errno.EAGAIN : null, opened, null, null);
                         },
                         executor);
+    }
+
+    /** Null: the chunk is busy, or lacks a majority. */
+    private @Nullable CompletableFuture<?> sealForReaders(ChunkRow row) {
+        long nowNs = clock.nanoTime();
+        if (row.replicas().nodes().stream().filter(node -> nodes.answers(node, nowNs)).count()
+                        < row.replicas().majority()
+                || !beginChange(row)) {
+            return null;
+        }
+        return drawForChange(row)
+                .thenComposeAsync(
+                        fresh ->
+                                sealedByServer(
+                                        new ChunkAnswer(null, fresh, fresh.hint(), null), true),
+                        executor)
+                .whenCompleteAsync((_, _) -> endChange(row), executor);
     }
 
     private void answer(Work work, List<ChunkAnswer> answers) {
@@ -435,6 +454,9 @@ public final class Layouts {
         Hint hint = answer.hint();
         boolean writable =
                 row.lastWriter() == (want.getShared() ? ChunkRow.SHARED : asker.session().value());
+        if (writable) {
+            formerWriters.onGranted(asker, new InodeId(want.getInode()), row);
+        }
         int rights =
                 CapabilityRights.READ
                         | (work.maySeal(row) ? CapabilityRights.SEAL : 0)
@@ -492,6 +514,7 @@ public final class Layouts {
 
     /** {@link LayoutTable#release}. */
     public void release(int volume, Collection<SessionId> yielded) {
+        formerWriters.onSnapshot(volume, epochs.last());
         table.release(volume, yielded).forEach(this::goOn);
     }
 
@@ -603,6 +626,7 @@ public final class Layouts {
     /** Time has passed. */
     public void tick() {
         table.onTick(clock.nanoTime());
+        formerWriters.tick();
         resumeParked();
     }
 

@@ -8,6 +8,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.NodeId;
+import org.keelfs.register.Digest;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
@@ -15,6 +16,7 @@ import org.keelfs.schema.NodeRow;
 import org.keelfs.wire.GarbledFrameException;
 import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.SectorAnswer;
+import org.keelfs.wire.proto.MetadataProto.MoveChunkRequest;
 import org.keelfs.wire.proto.NodeProto.SectorBatchReply;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
 
@@ -24,6 +26,7 @@ public final class NodeLinks {
 
     private final Function<NodeRow, RpcClient> connect;
     private final NodeTable nodes;
+    private final ChunkSealer sealer;
     private final ByteString subject;
     private final Map<NodeId, NodeClient> links = new HashMap<>();
 
@@ -33,7 +36,12 @@ public final class NodeLinks {
     /**
      * @param subject this server, as capabilities name it
      */
-    public NodeLinks(Function<NodeRow, RpcClient> connect, NodeTable nodes, ByteString subject) {
+    public NodeLinks(
+            Function<NodeRow, RpcClient> connect,
+            ChunkSealer sealer,
+            NodeTable nodes,
+            ByteString subject) {
+        this.sealer = sealer;
         this.connect = connect;
         this.nodes = nodes;
         this.subject = subject;
@@ -42,6 +50,11 @@ public final class NodeLinks {
     /** This server, as capabilities name it. */
     public ByteString subject() {
         return subject;
+    }
+
+    /** {@link ChunkSealer#seal}. */
+    public CompletableFuture<Digest> seal(MoveChunkRequest plan) {
+        return sealer.seal(plan);
     }
 
     /**

@@ -125,10 +125,10 @@ final class VerdictTest {
     void oneReplicaNeverOutweighsTwoThatAgree() {
         Verdict verdict = bad(Kind.DIVERGING, has(9, 0), has(8, 4), has(8, 4));
         assertEquals(nodes(1), badNodes(verdict));
-        assertEquals(new NodeId(2), plan(verdict, 1, 2, 3).sealer());
+        assertEquals(new NodeId(2), plan(verdict, 1, 2, 3).repairer());
         assertEquals(
                 new NodeId(2),
-                plan(bad(Kind.DIVERGING, has(9, 0), has(9, 4), has(9, 4)), 1, 2, 3).sealer());
+                plan(bad(Kind.DIVERGING, has(9, 0), has(9, 4), has(9, 4)), 1, 2, 3).repairer());
     }
 
     @Test
@@ -141,7 +141,7 @@ final class VerdictTest {
                         is(State.SILENT));
         assertNotNull(verdict);
         assertEquals(nodes(3, 1), badNodes(verdict));
-        assertEquals(new NodeId(2), plan(verdict, 1, 2, 3).sealer());
+        assertEquals(new NodeId(2), plan(verdict, 1, 2, 3).repairer());
     }
 
     @Test

@@ -108,6 +108,7 @@ class GarbageTest {
         var links =
                 new NodeLinks(
                         row -> new Unreachable(row.id(), asked),
+                        _ -> new CompletableFuture<>(),
                         nodes,
                         ByteString.copyFrom(new byte[32]));
         var keys = new CapabilityKeys(new byte[CapabilityKeys.KEY_BYTES]);

@@ -249,6 +249,9 @@ class LayoutsTest {
                                 _ -> {
                                     throw new AssertionError("root seals itself");
                                 },
+                                _ -> {
+                                    throw new AssertionError("root seals itself");
+                                },
                                 nodes,
                                 ByteString.EMPTY),
                         table,

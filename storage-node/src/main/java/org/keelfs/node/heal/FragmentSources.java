@@ -30,6 +30,7 @@ import org.keelfs.parity.Parity;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.ValueRun;
+import org.keelfs.replica.ReplicaCalls;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.schema.Fragment;

@@ -29,6 +29,8 @@ import org.keelfs.register.ReplicaState;
 import org.keelfs.register.StampMap;
 import org.keelfs.register.StampRun;
 import org.keelfs.register.ValueRun;
+import org.keelfs.replica.PeerFrames;
+import org.keelfs.replica.ReplicaCalls;
 import org.keelfs.replicaset.ReplicaPull;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.MoveChunkReply;

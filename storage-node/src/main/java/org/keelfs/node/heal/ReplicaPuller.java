@@ -1,13 +1,9 @@
 package org.keelfs.node.heal;
 
-import java.util.List;
-import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.InvariantViolation;
 import org.keelfs.base.SealPermits;
@@ -15,57 +11,31 @@ import org.keelfs.base.ThrottledLog;
 import org.keelfs.buffer.BudgetExceededException;
 import org.keelfs.buffer.BufferPool;
 import org.keelfs.model.ChunkId;
-import org.keelfs.model.NodeId;
-import org.keelfs.model.ReplicaSet;
-import org.keelfs.model.SectorRun;
-import org.keelfs.model.SessionId;
 import org.keelfs.node.index.ChunkIndex;
 import org.keelfs.node.store.SectorStore;
 import org.keelfs.node.store.StoreFailedException;
-import org.keelfs.register.ChunkGrant;
-import org.keelfs.register.CopySeal;
-import org.keelfs.register.Hint;
-import org.keelfs.register.RescueSeal;
-import org.keelfs.register.RoundTimes;
-import org.keelfs.register.SealOutcome;
-import org.keelfs.register.SealPlan;
-import org.keelfs.register.SealRound;
+import org.keelfs.register.Digest;
+import org.keelfs.replica.ReplicaClient;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
-import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.proto.MetadataProto.MoveChunkReply;
 import org.keelfs.wire.proto.MetadataProto.MoveChunkRequest;
 import org.keelfs.wire.proto.MetadataProto.Replica;
-import org.keelfs.wire.proto.NodeProto.DigestValue;
 import org.keelfs.wire.proto.RebuildProto.RebuildRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Brings a replica to this node on orders of the metadata server (R9). The first order copies what
- * the chunk has, while programs use it. The second one seals the chunk on its new replica set, with
- * this node in it, and so brings what has changed since. A third kind of order repairs the damaged
- * sectors of a member. A fourth one lets a member catch up (R7). A fifth one rebuilds a fragment of
- * a pack. Any thread; the executor runs the orders.
+ * the chunk has, while programs use it. The second one seals the chunk on its new replica set; only
+ * a leader of release 0.1.0 sends it. A third kind of order repairs the damaged sectors of a
+ * member. A fourth one lets a member catch up (R7). A fifth one rebuilds a fragment of a pack. Any
+ * thread; the executor runs the orders.
  */
 public final class ReplicaPuller implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaPuller.class);
-
-    private static final long ATTEMPT_NS = 1_000_000_000L;
-
-    /** Less than the metadata server waits. */
-    private static final long SEAL_NS = 4_000_000_000L;
-
-    /** The same where replicas are healed: the seal may carry a whole chunk to each. */
-    private static final long HEAL_NS = 20_000_000_000L;
-
-    /**
-     * A copy follows the seal at once. A replica that is not sealed by then would need all of its
-     * bytes again.
-     */
-    private static final long LATE_NS = 50_000_000;
 
     private final ThrottledLog limited = new ThrottledLog(LOG::info);
     private final SectorStore store;
@@ -74,11 +44,10 @@ public final class ReplicaPuller implements AutoCloseable {
     private final Executor executor;
     private final Executor small;
     private final Executor sealing;
-    private final Function<Replica, RpcClient> connect;
+    private final ReplicaClient peers;
     private final Consumer<Throwable> onFatal;
-    private final Map<String, PeerFrames> peers = new ConcurrentHashMap<>();
+
     private final CopyPace pace = new CopyPace(System.nanoTime());
-    private final SealPermits sealPermits = new SealPermits();
 
     /**
      * @param executor runs orders, which take seconds
@@ -102,7 +71,7 @@ public final class ReplicaPuller implements AutoCloseable {
         this.executor = executor;
         this.small = small;
         this.sealing = sealing;
-        this.connect = connect;
+        this.peers = new ReplicaClient(connect, new SealPermits());
         this.onFatal = onFatal;
     }
 
@@ -132,7 +101,7 @@ public final class ReplicaPuller implements AutoCloseable {
     public void onRebuild(RpcRequest request, BufferPool pool) {
         var order = request.decode(RebuildRequest.parser());
         try {
-            var calls = new ReplicaCalls(order.getSourcesList(), this::peer);
+            var calls = peers.calls(order.getSourcesList());
             var sources = new FragmentSources(order, calls::ask, pool, pace, request::tellProgress);
             var rebuild = new FragmentRebuild(store, index, order);
             rebuild.announce();
@@ -152,23 +121,18 @@ public final class ReplicaPuller implements AutoCloseable {
         }
     }
 
-    private PeerFrames peer(Replica node) {
-        return peers.computeIfAbsent(
-                node.getName() + "@" + node.getHost() + ":" + node.getPort(),
-                _ -> new PeerFrames(connect.apply(node)));
-    }
-
     private MoveChunkReply run(MoveChunkRequest order, Runnable onProgress) {
         var chunk = new ChunkId(order.getChunk());
         var reply = MoveChunkReply.newBuilder();
         try {
-            var calls = new ReplicaCalls(order.getReplicasList(), this::peer);
+            var calls = peers.calls(order.getReplicasList());
             var copy = new ReplicaCopy(store, index, scrubber, pace, order, calls, onProgress);
             if (order.getCatchUp()) {
                 return reply.setCaughtUp(copy.catchUp()).setBytes(copy.bytes()).build();
             }
             if (order.getToCount() != 0) {
-                reply.setDigest(seal(chunk, order, calls, onProgress));
+                Digest sealed = peers.seal(order, onProgress);
+                reply.getDigestBuilder().setHigh(sealed.high()).setLow(sealed.low());
             } else if (!order.getRepairSectors() && !copy.run()) {
                 return reply.setLarge(true).build();
             }
@@ -190,56 +154,8 @@ public final class ReplicaPuller implements AutoCloseable {
         return reply.build();
     }
 
-    /**
-     * Seals the chunk in a fresh epoch: on a majority of the new set, and on all nodes that join or
-     * have to be healed.
-     */
-    private DigestValue seal(
-            ChunkId chunk, MoveChunkRequest order, ReplicaCalls calls, Runnable onProgress)
-            throws InterruptedException {
-        var grant =
-                new ChunkGrant(
-                        chunk,
-                        order.getEpoch(),
-                        new ReplicaSet(nodes(order.getToList())),
-                        new SectorRun(0, order.getSectors()),
-                        ChunkGrant.Mode.READ,
-                        new SessionId(0));
-        List<NodeId> whole = nodes(order.getWholeList());
-        long limitNs = whole.isEmpty() ? SEAL_NS : HEAL_NS;
-        var times = new RoundTimes(ATTEMPT_NS, System.nanoTime() + limitNs);
-        var voters = new ReplicaSet(nodes(order.getFromList()));
-        Hint hint = order.hasHint() ? RegisterCodec.decode(order.getHint()) : null;
-        var plan = new SealPlan(grant, voters, whole, hint, times);
-        SealRound round;
-        if (order.getCopy()) {
-            round = new CopySeal(plan);
-        } else {
-            round = order.getRescue() ? new RescueSeal(plan) : new SealRound(plan);
-        }
-        var caller =
-                new RoundCaller<SealOutcome>(
-                        calls, onProgress, order.getSmall() ? null : sealPermits);
-        SealOutcome outcome = caller.run(round, order.getAwaitsLate() ? LATE_NS : 0);
-        if (!(outcome instanceof SealOutcome.Sealed opened)) {
-            String why =
-                    caller.fullNode() instanceof NodeId full
-                            ? calls.name(full) + " is full"
-                            : outcome.toString();
-            throw new FsException(Errno.EAGAIN, "the chunk is not sealed: " + why);
-        }
-        return DigestValue.newBuilder()
-                .setHigh(opened.digest().high())
-                .setLow(opened.digest().low())
-                .build();
-    }
-
-    private static List<NodeId> nodes(List<Integer> numbers) {
-        return numbers.stream().map(NodeId::new).toList();
-    }
-
     @Override
     public void close() {
-        peers.values().forEach(peer -> peer.client().close());
+        peers.close();
     }
 }

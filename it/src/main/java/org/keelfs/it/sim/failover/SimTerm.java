@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.SerialExecutor;
 import org.keelfs.lease.LeaseTableConfig;
@@ -20,17 +21,21 @@ import org.keelfs.metadata.log.MetadataGroup;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.service.ServerDisk;
 import org.keelfs.metadata.session.Sessions;
+import org.keelfs.register.Digest;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.NodeRow;
 import org.keelfs.security.capability.CapabilityKeys;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
 import org.keelfs.wire.proto.MetadataProto.MemberStatus;
+import org.keelfs.wire.proto.MetadataProto.MoveChunkRequest;
 
 /** Runs the product's {@link TermServices} on the simulated clock and network. */
 final class SimTerm implements RpcHandler, MetadataGroup {
+    private static final long SEAL_MS = 4_000;
     static final long HEARTBEAT_NS = 1_000 * MS;
     private static final long TICK_NS = TermServices.TICK_MS * MS;
     private static final long MARGIN_NS = 2_000 * MS;
@@ -96,7 +101,12 @@ final class SimTerm implements RpcHandler, MetadataGroup {
                                 NEVER_MS,
                                 0),
                         new TermServices.Environment(
-                                this, DISK, this::connect, this::execute, this::execute),
+                                this,
+                                DISK,
+                                this::connect,
+                                this::seal,
+                                this::execute,
+                                this::execute),
                         new TermServices.Credentials(
                                 new CapabilityKeys(new byte[CapabilityKeys.KEY_BYTES]),
                                 ByteString.EMPTY,
@@ -150,6 +160,14 @@ final class SimTerm implements RpcHandler, MetadataGroup {
     private RpcClient connect(NodeRow node) {
         var party = new SimPeer.Party(server.host, Role.METADATA, this);
         return SimPeer.connect(run.scheduler, party, run.node(node.id().value()).party);
+    }
+
+    /** The model has no bytes. So a seal is one round trip to a member. */
+    private CompletableFuture<Digest> seal(MoveChunkRequest plan) {
+        var party = new SimPeer.Party(server.host, Role.METADATA, this);
+        return SimPeer.connect(run.scheduler, party, run.node(plan.getTo(0)).party)
+                .call(Rpcs.MOVE_CHUNK, plan, SEAL_MS)
+                .thenApply(_ -> Digest.EMPTY);
     }
 
     /** 0 until the services run. */

@@ -1,4 +1,4 @@
-package org.keelfs.node.heal;
+package org.keelfs.replica;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;

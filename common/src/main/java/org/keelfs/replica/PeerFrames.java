@@ -1,4 +1,4 @@
-package org.keelfs.node.heal;
+package org.keelfs.replica;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.ArrayDeque;
@@ -27,11 +27,11 @@ import org.keelfs.wire.proto.NodeProto.SectorBatchReply;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
 
 /**
- * Register requests of all moves from this node to one peer. Requests that wait together share a
+ * Register requests of all moves from this server to one peer. Requests that wait together share a
  * frame, and so one sync of the peer. A request never waits for company: it waits only while
  * earlier frames are in flight. Thread-safe.
  */
-final class PeerFrames {
+public final class PeerFrames {
     /** Frames in flight in each lane: the peer syncs one while the next one travels. */
     static final int FRAMES_MAX = 2;
 
@@ -62,8 +62,9 @@ final class PeerFrames {
      *
      * @param memory one count of the bytes of its values
      */
-    record PeerAnswer(RegisterReply reply, PayloadBuffer memory) {
-        void release() {
+    public record PeerAnswer(RegisterReply reply, PayloadBuffer memory) {
+        /** Gives the bytes back. */
+        public void release() {
             memory.release();
         }
     }

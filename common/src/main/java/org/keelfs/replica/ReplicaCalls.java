@@ -1,4 +1,4 @@
-package org.keelfs.node.heal;
+package org.keelfs.replica;
 
 import java.util.HashMap;
 import java.util.List;
@@ -13,8 +13,8 @@ import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.proto.MetadataProto.Replica;
 
-/** Register requests from this node to the replicas of one chunk. Thread-safe. */
-final class ReplicaCalls {
+/** Register requests from this server to the replicas of one chunk. Thread-safe. */
+public final class ReplicaCalls {
 
     private final Map<NodeId, Replica> replicas = new HashMap<>();
     private final PeerClients peers;
@@ -25,7 +25,7 @@ final class ReplicaCalls {
     }
 
     /**
-     * @param replicas with their addresses, and capabilities of this node
+     * @param replicas with their addresses, and capabilities of this server
      */
     ReplicaCalls(List<Replica> replicas, PeerClients peers) {
         replicas.forEach(replica -> this.replicas.put(new NodeId(replica.getNode()), replica));
@@ -33,13 +33,13 @@ final class ReplicaCalls {
     }
 
     /** For messages. */
-    String name(NodeId node) {
+    public String name(NodeId node) {
         Replica replica = replicas.get(node);
         return replica == null ? node.toString() : replica.getName();
     }
 
     /** Replicas on nodes with recent heartbeats. */
-    List<NodeId> living() {
+    public List<NodeId> living() {
         return replicas.entrySet().stream()
                 .filter(entry -> entry.getValue().getAlive())
                 .map(Map.Entry::getKey)
@@ -47,14 +47,14 @@ final class ReplicaCalls {
                 .toList();
     }
 
-    /** Whether a slow transfer to or from this node is going on. */
+    /** Whether a slow transfer to or from this server is going on. */
     boolean isTransferring(NodeId node) {
         Replica replica = replicas.get(node);
         return replica != null && peers.to(replica).client().progress().isUnderWay();
     }
 
     /** The caller releases the answer, and with it the bytes of its values. */
-    CompletableFuture<PeerFrames.PeerAnswer> send(NodeId to, RegisterRequest request) {
+    public CompletableFuture<PeerFrames.PeerAnswer> send(NodeId to, RegisterRequest request) {
         Replica replica = replicas.get(to);
         if (replica == null) {
             return CompletableFuture.failedFuture(
@@ -64,7 +64,7 @@ final class ReplicaCalls {
     }
 
     /** Waits for the answer, and lends it to a function. Returns the function's result. */
-    boolean ask(NodeId to, RegisterRequest request, Predicate<RegisterReply> take)
+    public boolean ask(NodeId to, RegisterRequest request, Predicate<RegisterReply> take)
             throws InterruptedException, ExecutionException {
         var answer = send(to, request).get();
         try {

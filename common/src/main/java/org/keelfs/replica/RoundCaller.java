@@ -1,4 +1,4 @@
-package org.keelfs.node.heal;
+package org.keelfs.replica;
 
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -11,12 +11,12 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.SealPermits;
 import org.keelfs.model.NodeId;
-import org.keelfs.node.heal.PeerFrames.PeerAnswer;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.RequestsInFlight;
 import org.keelfs.register.Round;
 import org.keelfs.register.RoundEffects;
+import org.keelfs.replica.PeerFrames.PeerAnswer;
 
 /**
  * Runs one round on the calling thread. Answers arrive on event loops and wait for this thread.
@@ -30,9 +30,15 @@ final class RoundCaller<O> implements RoundEffects<O> {
     /** Longest wait for a permit. Programs may wait for the round. */
     private static final long PERMIT_MS = 2_000;
 
+    /**
+     * Timestamps that a round may keep without a permit. A program may have written since the copy.
+     */
+    private static final int SMALL_RUNS_MAX = 512;
+
     private final ReplicaCalls calls;
     private final Runnable onProgress;
-    private final @Nullable SealPermits permits;
+    private final SealPermits permits;
+    private final boolean isSmall;
     private final RequestsInFlight inFlight = new RequestsInFlight();
 
     /** Guarded by itself. */
@@ -51,9 +57,10 @@ final class RoundCaller<O> implements RoundEffects<O> {
 
     /**
      * @param onProgress runs now and then while the round waits for a slow link, or carries bytes
-     * @param permits null for a chunk that is known to be small
+     * @param isSmall a node has said so. Such a chunk needs a permit only for its bytes
      */
-    RoundCaller(ReplicaCalls calls, Runnable onProgress, @Nullable SealPermits permits) {
+    RoundCaller(ReplicaCalls calls, Runnable onProgress, SealPermits permits, boolean isSmall) {
+        this.isSmall = isSmall;
         this.permits = permits;
         this.onProgress = onProgress;
         this.calls = calls;
@@ -115,6 +122,12 @@ final class RoundCaller<O> implements RoundEffects<O> {
             round.onFailure(next.from, next.request, nowNs, this);
         } else {
             kept.add(next);
+            FsException.require(
+                    !(isSmall
+                            && next.reply.reply() instanceof RegisterReply.StampsAnswer answer
+                            && answer.stamps().size() > SMALL_RUNS_MAX),
+                    Errno.EAGAIN,
+                    "the chunk is not small");
             if (next.reply.reply() instanceof RegisterReply.Refused(var reason)
                     && reason == RegisterReply.Reason.NO_SPACE) {
                 full = next.from;
@@ -129,7 +142,7 @@ final class RoundCaller<O> implements RoundEffects<O> {
             arrived.forEach(late -> free(late.reply));
             arrived.clear();
         }
-        if (permit != null && permits != null) {
+        if (permit != null) {
             permits.release(permit);
         }
         kept.forEach(each -> free(each.reply));
@@ -147,7 +160,10 @@ final class RoundCaller<O> implements RoundEffects<O> {
         if (!inFlight.add(to, request)) {
             return;
         }
-        if (request instanceof RegisterRequest.Stamps && permits != null && permit == null) {
+        if ((isSmall
+                        ? request instanceof RegisterRequest.Fetch
+                        : request instanceof RegisterRequest.Stamps)
+                && permit == null) {
             permit = permits.acquire();
             boolean granted =
                     permit.thenApply(_ -> true)

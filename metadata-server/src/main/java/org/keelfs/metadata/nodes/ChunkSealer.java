@@ -1,0 +1,19 @@
+package org.keelfs.metadata.nodes;
+
+import java.util.concurrent.CompletableFuture;
+import org.keelfs.register.Digest;
+import org.keelfs.wire.proto.MetadataProto.MoveChunkRequest;
+
+/**
+ * Runs the seals of the metadata server, apart from its executor. A sealer decides the contents of
+ * all replicas, so no storage node may be one.
+ */
+public interface ChunkSealer {
+    /**
+     * Completes on any thread, with the digest of the sealed replicas. Call it only once for a
+     * chunk and epoch (R3).
+     *
+     * @param plan with capabilities of this server
+     */
+    CompletableFuture<Digest> seal(MoveChunkRequest plan);
+}
