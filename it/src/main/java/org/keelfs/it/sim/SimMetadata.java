@@ -74,6 +74,7 @@ final class SimMetadata implements SimLeases.Port {
     private final InodeId file;
     final InodeId clone;
     private final SimLeases leases;
+    private final SimFormerWriter formerWriter;
     private LayoutTable<Asked> layouts;
     private final List<Asked> asked = new ArrayList<>();
     private Epochs epochs;
@@ -100,6 +101,7 @@ final class SimMetadata implements SimLeases.Port {
 
     SimMetadata(SimCluster cluster) {
         this.cluster = cluster;
+        this.formerWriter = new SimFormerWriter(cluster);
         this.tables = cluster.rules.tables(new StoredTables(keys));
         this.epochs = new Epochs(() -> Epochs.reserve(tables));
         var options = cluster.options;
@@ -218,6 +220,7 @@ final class SimMetadata implements SimLeases.Port {
         cluster.trace("metadata records %s%s", change, row == null ? ": too late" : "");
         if (row != null && row.opened()) {
             device().onOpened(row.id(), row.epoch());
+            formerWriter.onUsed(row.exposed() ? null : row);
         }
         return Optional.ofNullable(row);
     }
@@ -240,8 +243,14 @@ final class SimMetadata implements SimLeases.Port {
 
     void giveBack(SessionId session, long generation, boolean inDoubt, @Nullable WholeChunk whole) {
         if (whole != null && !inDoubt) {
-            record(new ChunkChange.HandOver(whole, session.value(), true))
-                    .ifPresent(_ -> layouts.onHandedOver(whole));
+            record(
+                            new ChunkChange.HandOver(
+                                    whole, session.value(), !cluster.options.keepsCapabilities))
+                    .ifPresent(
+                            row -> {
+                                layouts.onHandedOver(whole);
+                                formerWriter.onHandedOver(row);
+                            });
         }
         leases.giveBack(session, new LeaseReturn(generation, LeaseMode.NONE, inDoubt));
     }
@@ -336,6 +345,7 @@ final class SimMetadata implements SimLeases.Port {
 
     private SimLayout describe(ChunkAnswer answer) {
         var row = answer.chunk();
+        formerWriter.onUsed(row);
         var origin = row == null ? null : originOf(row);
         long pack = row != null ? row.pack() : answer.packed() == null ? 0 : answer.packed().pack();
         return new SimLayout(answer.refusal(), row, answer.hint(), answer.before(), origin, pack);

@@ -104,6 +104,9 @@ public final class SimOptions {
     /** A grant of READ brings the layout of an OPEN chunk, as the answer to LOOKUP does (R13). */
     public boolean layoutsWithGrants;
 
+    /** Writers are limited, and use their capabilities after a hand-over. */
+    public boolean keepsCapabilities;
+
     /** Term of a lease, and how long a recalled holder that renews may take. */
     public int termNs = 60_000;
 

@@ -159,7 +159,7 @@ final class SimSnapshots {
         cluster.trace("metadata makes snapshot %d", number);
     }
 
-    /** Seals a chunk for readers, as a node does for the server. Passes on whether it is OPEN. */
+    /** Seals a chunk for readers, as the server does. Passes on whether it is OPEN. */
     void settle(ChunkAnswer unsettled, Consumer<Boolean> then) {
         ChunkRow row = Objects.requireNonNull(unsettled.chunk());
         var grant =

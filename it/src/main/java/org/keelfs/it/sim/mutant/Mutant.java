@@ -241,6 +241,12 @@ public enum Mutant {
                 o.shared = true;
                 o.clientCrashPercent = 20;
             }),
+    /** Nothing is broken, and writers keep their capabilities. */
+    NONE_WITH_FORMER_WRITERS(SimRules::new, Mutant::formerWriters),
+    READS_IN_AN_EXPOSED_EPOCH(
+            () -> new ServerMutants.IgnoresExposure(false), o -> o.keepsCapabilities = true),
+    SNAPSHOT_KEEPS_AN_EXPOSED_EPOCH(
+            () -> new ServerMutants.IgnoresExposure(true), Mutant::formerWriters),
     COPIED_WITHOUT_A_SEAL(SnapshotMutants.CopiesUnsealed::new, Mutant::unsettled),
     SNAPSHOT_READ_WITHOUT_A_SEAL(SnapshotMutants.ReadsUnsealed::new, Mutant::unsettled),
     TAKEN_OVER_AFTER_A_SNAPSHOTS_READER(
@@ -411,5 +417,10 @@ public enum Mutant {
         o.lossPercent = 25;
         o.deadlineNs = 30_000;
         o.snapshotPauseNs = 30_000;
+    }
+
+    private static void formerWriters(SimOptions o) {
+        o.addSnapshots();
+        o.keepsCapabilities = true;
     }
 }

@@ -4,11 +4,13 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.it.sim.SimRules;
 import org.keelfs.layout.ChunkChange;
+import org.keelfs.layout.ChunkWant;
 import org.keelfs.layout.Epochs;
 import org.keelfs.layout.Fences;
 import org.keelfs.layout.LayoutDecision;
 import org.keelfs.layout.LayoutRules;
 import org.keelfs.layout.Sealing;
+import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
 import org.keelfs.register.Hint;
 import org.keelfs.register.SealPlan;
@@ -151,6 +153,39 @@ final class ServerMutants {
                 }
             }
             return row;
+        }
+    }
+
+    /** The epoch of a former limited writer goes on: for the live file, or for a snapshot. */
+    static final class IgnoresExposure extends SimRules {
+        private final boolean inSnapshot;
+
+        IgnoresExposure(boolean inSnapshot) {
+            this.inSnapshot = inSnapshot;
+        }
+
+        @Override
+        public LayoutRules layoutRules() {
+            return new LayoutRules(SEAL_TIMEOUT_NS) {
+                @Override
+                public LayoutDecision decide(
+                        @Nullable ChunkRow row,
+                        Ask ask,
+                        @Nullable Sealing sealing,
+                        boolean sealerLives,
+                        long nowNs) {
+                    boolean ignores =
+                            ask.want().use() == ChunkWant.Use.READ
+                                    && ask.lease().mode() == LeaseMode.READ
+                                    && ask.want().inode().isInSnapshot() == inSnapshot;
+                    return super.decide(
+                            row != null && ignores ? row.withFence() : row,
+                            ask,
+                            sealing,
+                            sealerLives,
+                            nowNs);
+                }
+            };
         }
     }
 }
