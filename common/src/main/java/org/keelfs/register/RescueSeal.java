@@ -7,7 +7,7 @@ import org.keelfs.model.NodeId;
  * The seal of a chunk that has no majority of votes (R12). The metadata server chooses the voters.
  * All of them have to promise, so that the chunk gets the newest sectors of each.
  */
-public final class RescueSeal extends SealRound {
+public class RescueSeal extends SealRound {
     private final int voters;
 
     public RescueSeal(SealPlan plan) {

@@ -16,6 +16,7 @@ import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.CopySeal;
 import org.keelfs.register.Digest;
 import org.keelfs.register.Hint;
+import org.keelfs.register.OverwritingSeal;
 import org.keelfs.register.RescueSeal;
 import org.keelfs.register.RoundTimes;
 import org.keelfs.register.SealOutcome;
@@ -93,6 +94,8 @@ public final class ReplicaClient implements AutoCloseable {
         SealRound round;
         if (order.getCopy()) {
             round = new CopySeal(plan);
+        } else if (order.getOverwrites()) {
+            round = new OverwritingSeal(plan);
         } else {
             round = order.getRescue() ? new RescueSeal(plan) : new SealRound(plan);
         }

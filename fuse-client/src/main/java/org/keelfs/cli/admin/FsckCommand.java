@@ -51,6 +51,7 @@ public final class FsckCommand implements Callable<Integer> {
             description = {
                 "Also open chunks that have lost most of their replicas for good, from what is left.",
                 "That includes stores that are older copies.",
+                "With --deep: where the bytes of all replicas differ, take those of one.",
                 "The last writes to these files may be lost. Only with --repair."
             })
     boolean fromOneReplica;
@@ -58,7 +59,7 @@ public final class FsckCommand implements Callable<Integer> {
     @Option(
             names = "--deep",
             description = {
-                "Also read each replica and each fragment, and verify their checksums.",
+                "Also read each replica and each fragment, verify their checksums, and compare their bytes.",
                 "Nodes repair damaged sectors from other replicas, as after any scrub."
             })
     boolean deep;

@@ -4,11 +4,14 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.nio.ByteOrder;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.stream.Stream;
+import java.util.zip.CRC32C;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -19,10 +22,13 @@ import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.keelfs.buffer.BufferPool;
+import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.Tags;
 import org.keelfs.model.ChunkId;
+import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
 import org.keelfs.model.Timestamp;
 import org.keelfs.register.Digest;
@@ -245,6 +251,72 @@ final class ChangedClientAtNodesTest {
             }
             await().until(() -> staleReplicas(attacker, layout) >= 2);
         }
+    }
+
+    /** Gives each replica its own second sector, under one timestamp. The fill 0 is a hole. */
+    private void writeDifferentBytes(long inode, int... fills) throws Exception {
+        try (var pool = new BufferPool("sectors", 16 << 20);
+                var attacker = new RawSession(cluster, "attacker")) {
+            Layout layout = attacker.layout(inode, true, want -> want.setChange(true));
+            for (int i = 0; i < fills.length; i++) {
+                PayloadBuffer sector = sector(pool, fills[i]);
+                attacker.send(
+                        layout.toBuilder()
+                                .clearReplicas()
+                                .addReplicas(layout.getReplicas(i))
+                                .build(),
+                        new RegisterRequest.Write(
+                                new ChunkId(layout.getChunk()),
+                                layout.getEpoch(),
+                                new SectorRun(1, 1),
+                                new Timestamp(layout.getEpoch(), 1L << 40, attacker.id()),
+                                fills[i] == 0 ? null : sector,
+                                false));
+                sector.release();
+            }
+        }
+    }
+
+    private static PayloadBuffer sector(BufferPool pool, int fill) {
+        var bytes = new byte[Payload.CRC_AT];
+        Arrays.fill(bytes, (byte) fill);
+        var crc = new CRC32C();
+        crc.update(bytes);
+        PayloadBuffer sector = pool.allocate(Payload.STORED_SECTOR_BYTES);
+        sector.bytes()
+                .order(ByteOrder.LITTLE_ENDIAN)
+                .put(0, bytes)
+                .putInt(Payload.CRC_AT, (int) crc.getValue());
+        return sector;
+    }
+
+    @Test
+    void fsckMakesTheBytesOfReplicasEqual() throws Exception {
+        sh("for f in two three; do seq 500000 >$f; chmod 666 $f; sync $f; done");
+        writeDifferentBytes(Long.parseLong(sh("stat -c %i two").strip()), 1, 0, 0);
+        writeDifferentBytes(Long.parseLong(sh("stat -c %i three").strip()), 1, 0, 2);
+        assertEquals(List.of("left /two", "left /three"), differentBytes());
+        assertEquals(List.of("repaired /two", "left /three"), differentBytes("--repair"));
+        assertEquals(List.of("repaired /three"), differentBytes("--repair", "--from-one-replica"));
+        assertEquals(List.of(), differentBytes());
+        String lines = sh("seq 500000");
+        assertTrue(
+                stored("two")
+                        .equals(
+                                lines.substring(0, 4096)
+                                        + "\0".repeat(4096)
+                                        + lines.substring(8192)));
+    }
+
+    private List<String> differentBytes(String... options) {
+        return cluster.admin(
+                        Stream.concat(Stream.of("fsck", "--deep"), Stream.of(options))
+                                .toArray(String[]::new))
+                .output()
+                .lines()
+                .filter(line -> line.contains("the bytes differ"))
+                .map(line -> line.replaceFirst(".*?(left|repaired).*?(/\\w+).*", "$1 $2"))
+                .toList();
     }
 
     @Test

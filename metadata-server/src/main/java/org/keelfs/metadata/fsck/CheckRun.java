@@ -249,7 +249,7 @@ final class CheckRun implements Runnable {
                 parts.log().<Long>readCommitted(tables -> tables.counter(Counter.LIVE_CHUNKS)));
         var repaired = new ListedFindings<Finding>(_ -> false);
         var left = new ListedFindings<Finding>(_ -> false);
-        new SectorCheck(parts, report, nodeNames).run(repaired::add, left::add);
+        new SectorCheck(parts, report, nodeNames, replicaRepair).run(repaired::add, left::add);
         tell(repaired.listed(), true);
         tell(left.listed(), false);
         report.addLeft(left.others());

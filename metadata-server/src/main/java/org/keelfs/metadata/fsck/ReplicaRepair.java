@@ -101,7 +101,7 @@ record ReplicaRepair(boolean repairs, boolean fromOneReplica) {
             whole.add(next.node());
         }
         List<NodeId> voters = verdict.hasMajority() ? verdict.row().replicas().nodes() : best;
-        // The sealer can install anything. So it is a node whose replica is right.
+
         return new Reseal(
                 best.getFirst(), voters, new ReplicaSet(to), whole, !verdict.hasMajority());
     }

@@ -24,13 +24,15 @@ final class SectorCheck {
     private final TableCheck.Steps steps;
     private final NodeNames names;
     private final FragmentQuery query;
+    private final ContentCheck contents;
     private final Set<NodeId> silent = new TreeSet<>();
 
-    SectorCheck(Fsck.Parts parts, TableCheck.Steps steps, NodeNames names) {
+    SectorCheck(Fsck.Parts parts, TableCheck.Steps steps, NodeNames names, ReplicaRepair repair) {
         this.parts = parts;
         this.steps = steps;
         this.names = names;
         this.query = new FragmentQuery(parts, steps, silent);
+        this.contents = new ContentCheck(parts, query, repair, names);
     }
 
     /**
@@ -50,14 +52,19 @@ final class SectorCheck {
                             rows.stream().flatMap(row -> replicas(row).stream()).toList(),
                             FragmentQuery.Depth.SECTORS);
             for (ChunkRow row : rows) {
+                boolean wasDamaged = false;
                 for (FragmentQuery.Held replica : replicas(row)) {
-                    ChunkFacts found = facts.getOrDefault(replica, ChunkFacts.getDefaultInstance());
-                    if (!found.getScrubbed()) {
-                        steps.onUnchecked(row.id());
-                    }
-                    if (found.getDamaged()) {
+                    if (facts.getOrDefault(replica, ChunkFacts.getDefaultInstance()).getDamaged()) {
                         repair(row, replica.node(), repaired, left);
+                        wasDamaged = true;
                     }
+                }
+                var versions =
+                        wasDamaged ? contents.read(row) : ContentCheck.Versions.of(row, facts);
+                if (versions.differ()) {
+                    contents.onDifference(row, versions, repaired, left);
+                } else if (!versions.areComplete(row)) {
+                    steps.onUnchecked(row.id());
                 }
             }
             steps.onRows(rows.size());
@@ -77,7 +84,7 @@ final class SectorCheck {
         return parts.log().readCommitted(tables -> tables.chunksAfter(chunk, PAGE));
     }
 
-    private static List<FragmentQuery.Held> replicas(ChunkRow row) {
+    static List<FragmentQuery.Held> replicas(ChunkRow row) {
         return row.replicas().nodes().stream()
                 .map(node -> new FragmentQuery.Held(node, row.id()))
                 .toList();

@@ -525,7 +525,7 @@ final class MoveDriver {
         ByteString member = describe(asSeen(row, reseal), subject);
         row.replicas().nodes().forEach(node -> order.addReplicas(replica(node, member)));
         if (reseal != null) {
-            order.setRescue(reseal.rescues());
+            order.setRescue(reseal.rescues()).setOverwrites(reseal.overwrites());
             Hint hint = row.hint();
             if (hint != null) {
                 order.setHint(RegisterCodec.encode(hint));

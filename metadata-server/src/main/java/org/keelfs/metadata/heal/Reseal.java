@@ -12,9 +12,31 @@ import org.keelfs.model.ReplicaSet;
  * @param to the replica set from now on
  * @param whole members that have to be sealed, beyond a majority
  * @param rescues whether the voters decide alone, although they are non-voting or no majority
+ * @param overwrites whether the other members get all sectors of the voters, whatever their
+ *     timestamps are
  */
 public record Reseal(
-        NodeId repairer, List<NodeId> voters, ReplicaSet to, List<NodeId> whole, boolean rescues) {
+        NodeId repairer,
+        List<NodeId> voters,
+        ReplicaSet to,
+        List<NodeId> whole,
+        boolean rescues,
+        boolean overwrites) {
+    /** A seal that goes by timestamps. */
+    public Reseal(
+            NodeId repairer,
+            List<NodeId> voters,
+            ReplicaSet to,
+            List<NodeId> whole,
+            boolean rescues) {
+        this(repairer, voters, to, whole, rescues, false);
+    }
+
+    /** All members get the bytes of these. With all members as sources, only their epoch ends. */
+    public static Reseal overwrite(ReplicaSet set, List<NodeId> sources) {
+        return new Reseal(sources.getFirst(), sources, set, set.nodes(), true, true);
+    }
+
     /** All replicas vote, and one of them gets another node. */
     static Reseal move(ReplicaSet from, NodeId out, NodeId target) {
         var to = from.nodes().stream().map(node -> node.equals(out) ? target : node).toList();
@@ -33,6 +55,7 @@ public record Reseal(
                 voters,
                 to,
                 whole.stream().filter(node -> !node.equals(member)).toList(),
-                rescues);
+                rescues,
+                overwrites);
     }
 }

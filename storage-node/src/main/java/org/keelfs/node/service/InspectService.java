@@ -21,6 +21,7 @@ import org.keelfs.node.heal.Scrubber;
 import org.keelfs.node.index.ChunkIndex;
 import org.keelfs.node.store.SectorStore;
 import org.keelfs.parity.FragmentLabel;
+import org.keelfs.register.Digest;
 import org.keelfs.register.PackName;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.ReplicaState;
@@ -77,7 +78,11 @@ public record InspectService(
                         if (request.getScrub()) {
                             scrubber.scrubNow(new ChunkId(chunk), rpc::tellProgress);
                         }
-                        reply.addChunks(inspect(new ChunkId(chunk), request));
+                        ChunkFacts facts = inspect(new ChunkId(chunk), request);
+                        reply.addChunks(
+                                request.getScrub()
+                                        ? withContents(new ChunkId(chunk), facts)
+                                        : facts);
                     }
                     return reply.build();
                 });
@@ -100,7 +105,7 @@ public record InspectService(
 
     private ChunkFacts inspect(ChunkId chunk, InspectChunksRequest request)
             throws InterruptedException {
-        var facts = ChunkFacts.newBuilder().setScrubbed(request.getScrub());
+        var facts = ChunkFacts.newBuilder();
         int sectors = 0;
         long position;
         synchronized (index.lock(chunk)) {
@@ -133,6 +138,53 @@ public record InspectService(
             facts.setSha256(hash).setDamaged(hash.isEmpty());
         }
         return facts.build();
+    }
+
+    /**
+     * Adds the hash of the contents, unless they have changed since the facts. It does not depend
+     * on how the sectors are split into runs.
+     */
+    private ChunkFacts withContents(ChunkId chunk, ChunkFacts facts) throws InterruptedException {
+        List<StampRun> stamps;
+        synchronized (index.lock(chunk)) {
+            stamps = index.stamps(chunk, ALL);
+        }
+        MessageDigest versions = Sha256.begin();
+        MessageDigest bytes = Sha256.begin();
+        ByteBuffer version = ByteBuffer.allocate(4 * Long.BYTES);
+        for (StampRun stamp : stamps) {
+            Timestamp time = stamp.timestamp();
+            SectorRun run = stamp.run();
+            for (int at = run.first(); at < run.end(); at++) {
+                versions.update(
+                        version.clear()
+                                .putInt(at)
+                                .putInt(stamp.hole() ? 1 : 0)
+                                .putLong(time.epoch())
+                                .putLong(time.counter())
+                                .putLong(time.session())
+                                .flip());
+            }
+            for (int at = run.first(); at < run.end() && !stamp.hole(); at += SECTORS_MAX) {
+                if (!read(
+                        chunk,
+                        SectorRun.between(at, Math.min(run.end(), at + SECTORS_MAX)),
+                        bytes::update)) {
+                    return facts;
+                }
+            }
+        }
+        synchronized (index.lock(chunk)) {
+            Digest now =
+                    index.state(chunk) instanceof ReplicaState state
+                            ? state.digest()
+                            : Digest.EMPTY;
+            return now.equals(new Digest(facts.getDigestHigh(), facts.getDigestLow()))
+                    ? facts.toBuilder()
+                            .setContentsSha256(ByteString.copyFrom(versions.digest(bytes.digest())))
+                            .build()
+                    : facts;
+        }
     }
 
     /** The number of sectors if these are the timestamps of a fragment, else 0. */
