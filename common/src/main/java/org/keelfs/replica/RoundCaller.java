@@ -114,26 +114,46 @@ final class RoundCaller<O> implements RoundEffects<O> {
 
     private void take(Round<O> round, Arrived next) {
         inFlight.remove(next.from, next.request);
-        if (next.reply != null && inFlight.onReply(next.reply.reply(), System.nanoTime())) {
+        RegisterReply reply =
+                next.reply != null && fits(next.request, next.reply.reply())
+                        ? next.reply.reply()
+                        : null;
+        if (reply instanceof RegisterReply.Values) {
+            kept.add(next);
+        } else {
+            free(next.reply);
+        }
+        if (reply != null && inFlight.onReply(reply, System.nanoTime())) {
             onProgress.run();
         }
         long nowNs = inFlight.roundTimeNs(System.nanoTime());
-        if (next.reply == null) {
+        if (reply == null) {
             round.onFailure(next.from, next.request, nowNs, this);
-        } else {
-            kept.add(next);
-            FsException.require(
-                    !(isSmall
-                            && next.reply.reply() instanceof RegisterReply.StampsAnswer answer
-                            && answer.stamps().size() > SMALL_RUNS_MAX),
-                    Errno.EAGAIN,
-                    "the chunk is not small");
-            if (next.reply.reply() instanceof RegisterReply.Refused(var reason)
-                    && reason == RegisterReply.Reason.NO_SPACE) {
-                full = next.from;
-            }
-            round.onReply(next.from, next.request, next.reply.reply(), nowNs, this);
+            return;
         }
+        FsException.require(
+                !(isSmall
+                        && reply instanceof RegisterReply.StampsAnswer answer
+                        && answer.stamps().size() > SMALL_RUNS_MAX),
+                Errno.EAGAIN,
+                "the chunk is not small");
+        if (reply instanceof RegisterReply.Refused(var reason)
+                && reason == RegisterReply.Reason.NO_SPACE) {
+            full = next.from;
+        }
+        round.onReply(next.from, next.request, reply, nowNs, this);
+    }
+
+    /** A malicious node must not make this process keep more than it has asked for. */
+    private static boolean fits(RegisterRequest request, RegisterReply reply) {
+        return switch (reply) {
+            case RegisterReply.Values(var values) ->
+                    request instanceof RegisterRequest.Fetch fetch
+                            && values.stream().mapToLong(value -> value.run().count()).sum()
+                                    <= fetch.run().count();
+            case RegisterReply.StampsAnswer _ -> request instanceof RegisterRequest.Stamps;
+            default -> true;
+        };
     }
 
     private void end() {

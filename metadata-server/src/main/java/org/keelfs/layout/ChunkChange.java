@@ -196,7 +196,8 @@ public sealed interface ChunkChange {
      * from now on (R2).
      *
      * @param trusted false: the writer may still use its capability. So the epoch gets no other
-     *     writer, and is not frozen
+     *     writer, and is not frozen. Its digest is no hint: it could bring one replica to that
+     *     digest later
      */
     record HandOver(WholeChunk whole, long writer, boolean trusted) implements ChunkChange {
         @Override
@@ -208,7 +209,8 @@ public sealed interface ChunkChange {
                     || row.lastWriter() != writer) {
                 return null;
             }
-            ChunkRow next = (trusted ? row : row.withExposed()).handedOver(whole.digest());
+            ChunkRow next =
+                    trusted ? row.handedOver(whole.digest()) : row.withExposed().handedOver(null);
             tables.putChunk(next);
             return next;
         }

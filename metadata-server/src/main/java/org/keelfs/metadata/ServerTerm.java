@@ -7,14 +7,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.keelfs.base.Clock;
-import org.keelfs.base.Errno;
-import org.keelfs.base.FsException;
 import org.keelfs.base.InvariantViolation;
 import org.keelfs.base.SealPermits;
 import org.keelfs.base.SerialExecutor;
@@ -33,6 +32,7 @@ import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metrics.Meters;
 import org.keelfs.metrics.RpcMetrics;
 import org.keelfs.process.HeapLimit;
+import org.keelfs.register.Digest;
 import org.keelfs.replica.ReplicaClient;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcHandler;
@@ -196,16 +196,26 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
                 Executors.newThreadPerTaskExecutor(
                         Thread.ofVirtual().name("chunk-sealer").factory());
         opened(threads::shutdownNow);
-        return plan ->
-                CompletableFuture.supplyAsync(
-                        () -> {
-                            try {
-                                return replicas.seal(plan, () -> {});
-                            } catch (InterruptedException e) {
-                                throw new FsException(Errno.EAGAIN, "the term has ended", e);
-                            }
-                        },
-                        threads);
+        return plan -> {
+            var digest = new CompletableFuture<Digest>();
+            Future<?> round =
+                    threads.submit(
+                            () -> {
+                                try {
+                                    digest.complete(replicas.seal(plan, () -> {}));
+                                } catch (InterruptedException | RuntimeException | Error e) {
+                                    digest.completeExceptionally(e);
+                                }
+                            });
+            var _ =
+                    digest.whenComplete(
+                            (_, _) -> {
+                                if (digest.isCancelled()) {
+                                    round.cancel(true);
+                                }
+                            });
+            return digest;
+        };
     }
 
     private RpcHandler wire(MetadataLog log, CapabilityKeys keys, ServerDisk disk) {

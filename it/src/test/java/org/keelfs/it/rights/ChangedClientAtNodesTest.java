@@ -237,19 +237,22 @@ final class ChangedClientAtNodesTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"lease", "session"})
+    @ValueSource(strings = {"lease", "session", "snapshot"})
     void aCapabilityEndsSoonAfterIts(String right) throws Exception {
         long inode = file(right, "666");
         try (var attacker = new RawSession(cluster, "attacker")) {
             Layout layout = attacker.layout(inode, true, want -> want.setChange(true));
             await().during(Duration.ofMillis(500))
                     .until(() -> staleReplicas(attacker, layout) == 0);
-            if (right.equals("lease")) {
-                sh("chmod 600 lease");
-            } else {
-                attacker.end();
+            switch (right) {
+                case "lease" -> sh("chmod 600 lease");
+                case "session" -> attacker.end();
+                default -> cluster.admin("snapshot", "create", "s").orThrow();
             }
             await().until(() -> staleReplicas(attacker, layout) >= 2);
+        }
+        if (right.equals("snapshot")) {
+            cluster.admin("snapshot", "remove", "s").orThrow();
         }
     }
 

@@ -58,9 +58,6 @@ final class MoveDriver {
     /** Other requests for the chunk wait for this long at most. */
     private static final long CHANGE_TIMEOUT_MS = 5_000;
 
-    /** The same for the repair of sectors behind a seal, which may wait behind copies. */
-    private static final long REPAIR_TIMEOUT_MS = 25_000;
-
     /** The same whatever the progress is, for a seal that has little to carry. */
     private static final long CLOSED_MS_MAX = 7_000;
 
@@ -367,17 +364,19 @@ final class MoveDriver {
                         reseal,
                         links.subject());
         CompletableFuture<Digest> digest = links.seal(complete(plan, fresh));
-        // A source may have lost sectors that a leaving replica has.
-        var repair = MoveChunkRequest.newBuilder().setSmall(small).setRepairSectors(true);
+        // A source may have lost sectors that a leaving replica has. A small order waits behind no
+        // large copy.
+        var repair = MoveChunkRequest.newBuilder().setSmall(true).setRepairSectors(true);
         CompletableFuture<MoveChunkReply> sealed =
                 digest.thenComposeAsync(
                         _ ->
                                 send(
                                         fresh,
                                         reseal.repairer(),
-                                        REPAIR_TIMEOUT_MS,
+                                        CHANGE_TIMEOUT_MS,
                                         subject -> withReplicas(repair, fresh, null, subject)),
                         executor);
+        var _ = sealed.whenComplete((_, _) -> digest.cancel(true));
         if (prepared) {
             after(CLOSED_MS_MAX)
                     .execute(

@@ -364,12 +364,7 @@ public final class Layouts {
     private CompletableFuture<ChunkAnswer> sealedByServer(ChunkAnswer answer, boolean beforeCopy) {
         ChunkRow row = Objects.requireNonNull(answer.chunk());
         return seals.seal(row, answer.hint(), beforeCopy)
-                .thenComposeAsync(
-                        _ ->
-                                log.submit(
-                                        new ChunkTransaction(
-                                                new ChunkChange.Open(row.id(), row.epoch()))),
-                        executor)
+                .thenComposeAsync(digest -> log.submit(opening(row, digest)), executor)
                 .handleAsync(
                         (done, failure) -> {
                             table.onSealed(row.id(), row.epoch());
@@ -386,6 +381,15 @@ public final class Layouts {
                                     opened == null ? Errno.EAGAIN : null, opened, null, null);
                         },
                         executor);
+    }
+
+    /** An epoch of readers keeps the digest of its seal as the hint (R4). */
+    private static ChunkTransaction opening(ChunkRow row, Digest digest) {
+        return new ChunkTransaction(
+                List.of(
+                        new ChunkChange.Open(row.id(), row.epoch()),
+                        new ChunkChange.HandOver(
+                                WholeChunk.forReaders(row.id(), row.epoch(), digest), 0, true)));
     }
 
     /** Null: the chunk is busy, or lacks a majority. */
@@ -514,8 +518,13 @@ public final class Layouts {
 
     /** {@link LayoutTable#release}. */
     public void release(int volume, Collection<SessionId> yielded) {
-        formerWriters.onSnapshot(volume, epochs.last());
+
         table.release(volume, yielded).forEach(this::goOn);
+    }
+
+    /** A snapshot is recorded, and its hold has not ended. */
+    public void onSnapshot(int volume) {
+        formerWriters.onSnapshot(volume, epochs.last());
     }
 
     /** The sealer reports the chunk OPEN. Answers whether the epoch is still current. */

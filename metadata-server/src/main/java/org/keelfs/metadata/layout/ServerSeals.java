@@ -12,6 +12,7 @@ import org.keelfs.metadata.nodes.NodeLinks;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.model.NodeId;
 import org.keelfs.namespace.Copies;
+import org.keelfs.register.Digest;
 import org.keelfs.register.Hint;
 import org.keelfs.schema.ChunkRow;
 import org.keelfs.security.capability.CapabilityRights;
@@ -37,7 +38,7 @@ final class ServerSeals {
             @Nullable Hint hint,
             boolean beforeCopy,
             long sinceNs,
-            CompletableFuture<Void> done) {}
+            CompletableFuture<Digest> done) {}
 
     private final ServiceContext context;
     private final NodeTable nodes;
@@ -55,7 +56,7 @@ final class ServerSeals {
     }
 
     /** Completes when a majority is sealed in the row's epoch. Call it only once for an epoch. */
-    CompletableFuture<Void> seal(ChunkRow row, @Nullable Hint hint, boolean beforeCopy) {
+    CompletableFuture<Digest> seal(ChunkRow row, @Nullable Hint hint, boolean beforeCopy) {
         var order =
                 new Order(
                         row,
@@ -81,7 +82,8 @@ final class ServerSeals {
             var _ =
                     links.seal(request(order, nowNs))
                             .whenCompleteAsync(
-                                    (_, failure) -> onEnded(order, failure), context.executor());
+                                    (digest, failure) -> onEnded(order, digest, failure),
+                                    context.executor());
         }
     }
 
@@ -111,10 +113,10 @@ final class ServerSeals {
         return request.build();
     }
 
-    private void onEnded(Order order, @Nullable Throwable failure) {
+    private void onEnded(Order order, Digest digest, @Nullable Throwable failure) {
         running--;
         if (failure == null) {
-            order.done.complete(null);
+            order.done.complete(digest);
         } else {
             order.done.completeExceptionally(failure);
         }

@@ -11,7 +11,7 @@ import org.keelfs.wire.proto.MetadataProto.MoveChunkRequest;
 public interface ChunkSealer {
     /**
      * Completes on any thread, with the digest of the sealed replicas. Call it only once for a
-     * chunk and epoch (R3).
+     * chunk and epoch (R3). A cancellation ends the seal.
      *
      * @param plan with capabilities of this server
      */

@@ -224,7 +224,14 @@ public final class SnapshotMaker {
                                         new CreateSnapshotTransaction(
                                                 rowAt.apply(context.clock().wallNs() / 1_000_000))),
                         context.executor())
-                .whenCompleteAsync((_, _) -> layouts.release(volume, yielded), context.executor());
+                .whenCompleteAsync(
+                        (_, failure) -> {
+                            if (failure == null) {
+                                layouts.onSnapshot(volume);
+                            }
+                            layouts.release(volume, yielded);
+                        },
+                        context.executor());
     }
 
     /** Submits a record, and holds back the layouts of a volume until the record is durable. */
