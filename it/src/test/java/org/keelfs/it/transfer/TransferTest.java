@@ -198,12 +198,12 @@ final class TransferTest {
         assertEquals("9 entries are missing or incomplete", failure.getMessage());
         assertEquals(
                 List.of(
-                        "../outside/secret: the path has '..'",
-                        "/absolute: the path is absolute",
+                        "../outside/secret: the path has '..' (at byte 0)",
+                        "/absolute: the path is absolute (at byte 1024)",
                         "link/secret: the path passes through the symbolic link link",
                         "link/new: the path passes through the symbolic link link",
-                        "a: hard link to ../outside/secret: the path has '..'",
-                        "b: hard link to /walls/outside/secret: the path is absolute",
+                        "a: hard link to ../outside/secret: the path has '..' (at byte 4096)",
+                        "b: hard link to /walls/outside/secret: the path is absolute (at byte 4608)",
                         "c: hard link to link/secret: the path passes through the symbolic link link",
                         "file/below: file is not a directory",
                         ".: the top of the tree must be a directory"),
