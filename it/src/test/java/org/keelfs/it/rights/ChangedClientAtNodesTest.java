@@ -236,6 +236,16 @@ final class ChangedClientAtNodesTest {
         assertEquals("first\n", stored("delivered"));
     }
 
+    @Test
+    void rootReadsNoOldCacheAfterAnUnreportedWrite() throws Exception {
+        long inode = file("unreported", "666");
+        try (var attacker = new RawSession(cluster, "attacker")) {
+            Layout layout = attacker.layout(inode, true, want -> want.setChange(true));
+            attacker.send(layout, erase(attacker, layout, false));
+            assertEquals("\0".repeat(6), sh("chmod 600 unreported; cat unreported"));
+        }
+    }
+
     @ParameterizedTest
     @ValueSource(strings = {"lease", "session", "snapshot"})
     void aCapabilityEndsSoonAfterIts(String right) throws Exception {

@@ -30,6 +30,9 @@ import org.keelfs.schema.SessionRow;
  * service's executor.
  */
 public final class LeaseDriver implements LeaseEffects {
+    /** About 100 bytes each. */
+    private static final int LIMITED_WRITES_MAX = 20_000;
+
     /** The caller of a request, which continues when the needs are met. */
     public interface Waiter {
         /**
@@ -101,6 +104,13 @@ public final class LeaseDriver implements LeaseEffects {
     private static final int NEED_BYTES = 400;
 
     private final LeaseTable table;
+
+    /** For the latest files, the generation of the last WRITE lease of a limited session. */
+    private final LinkedHashMap<InodeId, Long> limitedWrites = new LinkedHashMap<>();
+
+    /** The same for all other files, as an upper bound. */
+    private long forgottenLimitedWrite;
+
     private final Clock clock;
     private final Port port;
     private final Neighbours neighbours;
@@ -228,9 +238,22 @@ public final class LeaseDriver implements LeaseEffects {
         return table.isContended(inode, clock.nanoTime());
     }
 
-    /** {@link LeaseTable#certainSince}. */
-    public long certainSince() {
-        return table.certainSince();
+    /** {@link LeaseTable#certainSince}, for one file. */
+    public long certainSince(InodeId inode) {
+        return Math.max(
+                table.certainSince(), limitedWrites.getOrDefault(inode, forgottenLimitedWrite));
+    }
+
+    /**
+     * A limited session returns WRITE. It may have changed bytes and left the version alone, so
+     * older caches of the file are void.
+     */
+    public void onLimitedWrite(InodeId inode, long generation) {
+        limitedWrites.putLast(inode, generation);
+        if (limitedWrites.size() > LIMITED_WRITES_MAX) {
+            forgottenLimitedWrite =
+                    Math.max(forgottenLimitedWrite, limitedWrites.pollFirstEntry().getValue());
+        }
     }
 
     public LeaseState held(SessionId session, InodeId inode) {

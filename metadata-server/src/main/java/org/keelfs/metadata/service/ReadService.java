@@ -387,7 +387,7 @@ public final class ReadService {
     private LeaseGrant grant(LeaseState lease, Shown shown) {
         return Wire.encode(lease, shown.row().trimBound(), shown.writable()).toBuilder()
                 .setContended(leases.isContended(lease.inode()))
-                .setCertainSince(leases.certainSince())
+                .setCertainSince(leases.certainSince(lease.inode()))
                 .build();
     }
 

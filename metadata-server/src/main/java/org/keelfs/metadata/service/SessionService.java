@@ -486,6 +486,9 @@ public final class SessionService {
                         request.getGeneration(),
                         Wire.decode(request.getKeep()),
                         request.getInDoubt());
+        if (session.rights().isLimited() && isWriter(session, request)) {
+            leases.onLimitedWrite(inode, request.getGeneration());
+        }
         LeaseState left = leases.giveBack(session.id(), inode, how);
         return ReturnLeaseReply.newBuilder().setLease(Wire.encode(left)).build();
     }
