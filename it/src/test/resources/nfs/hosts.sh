@@ -78,7 +78,9 @@ gateway_init() {
     hostname "$1"
     mount --bind "$2" /mnt
     mount -t tmpfs tmpfs /run
-    mkdir /run/{rpcbind,etc,work}
+    mkdir /run/{rpcbind,etc,work,dev}
+    cp -a /dev/{null,zero,random,urandom,fuse,fd,stdin,stdout,stderr} /run/dev
+    mount --bind /run/dev /dev
     mount -t overlay overlay -o lowerdir=/etc,upperdir=/run/etc,workdir=/run/work /etc
     mkdir -p /etc/keelfs
     mount --bind "$1/etc" /etc/keelfs

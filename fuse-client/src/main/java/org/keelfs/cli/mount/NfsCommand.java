@@ -7,7 +7,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.CliException;
@@ -83,14 +82,8 @@ public final class NfsCommand {
                             recoveryDir == null ? before.recoveryDir() : checked(recoveryDir))
                     .apply();
             warnOfNesting(exports);
-            Predicate<NfsExport> isUnstable =
-                    each -> each.mount().equals(mount) && !each.hasStableHandles();
-            if (exports.stream().anyMatch(isUnstable)) {
-                System.err.println(
-                        "warning: clients of "
-                                + mount
-                                + " must mount again after a reboot or failover of this host; only the first exported mount has stable file handles");
-            } else if (before.exports().stream().anyMatch(isUnstable)) {
+            if (before.exports().stream()
+                    .anyMatch(each -> each.mount().equals(mount) && !each.hasStableHandles())) {
                 System.err.println(
                         "warning: the file handles of "
                                 + mount

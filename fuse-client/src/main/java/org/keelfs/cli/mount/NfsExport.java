@@ -1,11 +1,13 @@
 package org.keelfs.cli.mount;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Objects;
+import java.util.UUID;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -22,8 +24,7 @@ import org.keelfs.cli.session.VolumePath;
  * @param readOnly nothing can be changed there
  * @param mount the mount point above the directory
  * @param hasStableHandles file handles lack the mount's device number, which differs after a reboot
- *     and on another host. The NFS server tells mounts apart by that number, so only one mount can
- *     do without it
+ *     and on another host. False for an export of release 0.1.0, whose clients hold such handles
  */
 record NfsExport(
         int id,
@@ -39,8 +40,9 @@ record NfsExport(
             Pattern.compile("([0-9]{1,5}) (\\S+) r([ow]) (/.*?)(?:\t(/.*)\t(true|false))?");
 
     /**
-     * All FUSE mounts have the same major device number (fsid_type). The server keeps no attributes
-     * (Attr_Expiration_Time): other hosts change files, too.
+     * A handle has one half of the mount's UUID (fsid_type). Without a UUID it has the major device
+     * number, which all FUSE mounts share. The server keeps no attributes (Attr_Expiration_Time):
+     * other hosts change files, too.
      */
     private static final String EXPORT =
             """
@@ -66,15 +68,12 @@ record NfsExport(
      */
     static List<NfsExport> with(
             List<NfsExport> exports, Path directory, String network, boolean readOnly, Path mount) {
-        boolean isStable =
-                exports.stream().noneMatch(e -> e.hasStableHandles && !e.mount.equals(mount));
         var byId = new LinkedHashMap<Integer, NfsExport>();
         for (NfsExport e : exports) {
             byId.put(
                     e.id,
                     e.mount.equals(mount)
-                            ? new NfsExport(
-                                    e.id, e.directory, e.network, e.readOnly, mount, isStable)
+                            ? new NfsExport(e.id, e.directory, e.network, e.readOnly, mount, true)
                             : e);
         }
         int id = 1 + Math.floorMod(directory.toString().hashCode(), ID_MAX);
@@ -87,7 +86,7 @@ record NfsExport(
                         .mapToInt(NfsExport::id)
                         .findAny()
                         .orElse(id);
-        byId.put(id, new NfsExport(id, directory, network, readOnly, mount, isStable));
+        byId.put(id, new NfsExport(id, directory, network, readOnly, mount, true));
         return List.copyOf(byId.values());
     }
 
@@ -149,6 +148,22 @@ record NfsExport(
                                         e.hasStableHandles ? "Major64" : "None",
                                         e.network,
                                         e.readOnly ? "RO" : "RW"))
+                .collect(Collectors.joining());
+    }
+
+    /** One line for each mount with stable handles: its UUID, a space, and the mount point. */
+    static String uuids(List<NfsExport> exports) {
+        return exports.stream()
+                .filter(NfsExport::hasStableHandles)
+                .map(e -> e.mount.toString())
+                .distinct()
+                .sorted()
+                .map(
+                        mount ->
+                                UUID.nameUUIDFromBytes(mount.getBytes(StandardCharsets.UTF_8))
+                                        + " "
+                                        + mount
+                                        + "\n")
                 .collect(Collectors.joining());
     }
 }

@@ -36,6 +36,7 @@ record NfsServer(List<NfsExport> exports, @Nullable Path recoveryDir) {
     private static final Path RECOVERY = EXPORTS.resolveSibling("nfs.recovery");
 
     private static final Path CONFIGURATION = EXPORTS.resolveSibling("nfs.conf");
+    private static final Path WRAPPER = EXPORTS.resolveSibling("nfs.sh");
     private static final Path LOCAL_RECOVERY_DIR = Path.of("/var/lib/keelfs/nfs");
     private static final Path UNITS = Path.of("/etc/systemd/system");
     private static final int NFS_PORT = 2049;
@@ -68,6 +69,32 @@ record NfsServer(List<NfsExport> exports, @Nullable Path recoveryDir) {
             }
             """;
 
+    /**
+     * Runs its arguments with a UUID for each mount. FUSE reports no file system id, so the server
+     * would put the device number into its handles. But it asks libblkid(3) first. That finds a
+     * device file by the number, and answers from its cache if it may not open the file.
+     */
+    private static final String WITH_UUIDS =
+            """
+            # Made by `keelfs nfs`. It gives each exported mount a UUID for its file handles.
+            dir=/dev/keelfs-nfs unnamed=0
+            export BLKID_FILE=$dir/blkid.tab
+            umount $dir 2>/dev/null
+            mkdir -p $dir && mount -t tmpfs -o nodev,mode=700 keelfs-nfs $dir
+            while IFS= read -r line; do
+                device=$(stat -c %%Hd:%%Ld "${line#* }") || exit
+                [ ! -e $dir/$device ] || continue
+                if mountpoint -q $dir && mknod $dir/$device b ${device%%:*} ${device#*:}; then
+                    printf '<device UUID="%%s" TYPE="keelfs">%%s</device>\\n' ${line%%%% *} $dir/$device >>$BLKID_FILE
+                elif [ $((unnamed += 1)) = 2 ]; then
+                    echo "a gateway that may not make device files can export only one mount" >&2
+                    exit 1
+                fi
+            done <<'END'
+            %sEND
+            exec "$@"
+            """;
+
     static NfsServer load() throws IOException {
         return new NfsServer(
                 Files.exists(EXPORTS) ? NfsExport.decode(Files.readString(EXPORTS)) : List.of(),
@@ -89,6 +116,7 @@ record NfsServer(List<NfsExport> exports, @Nullable Path recoveryDir) {
         Files.createDirectories(EXPORTS.getParent());
         write(EXPORTS, NfsExport.encode(exports));
         write(CONFIGURATION, head + NfsExport.configuration(exports));
+        write(WRAPPER, WITH_UUIDS.formatted(NfsExport.uuids(exports)));
         if (recoveryDir == null) {
             Files.deleteIfExists(RECOVERY);
         } else {
@@ -155,6 +183,9 @@ record NfsServer(List<NfsExport> exports, @Nullable Path recoveryDir) {
         return (recoveryDir == null
                         ? ""
                         : "/usr/bin/flock --no-fork " + recoveryDir.resolve("lock") + " ")
+                + "/bin/sh "
+                + WRAPPER
+                + " "
                 + PROGRAM
                 + " -F -L STDERR -f "
                 + CONFIGURATION

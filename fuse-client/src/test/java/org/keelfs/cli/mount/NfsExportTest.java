@@ -49,11 +49,18 @@ class NfsExportTest {
     }
 
     @Test
-    void onlyOneMountHasStableHandles() {
+    void eachMountHasOneUuidOnAllGateways() {
         List<NfsExport> three = NfsExport.with(both, FIRST.resolve("below"), NETWORK, true, FIRST);
         assertEquals(
-                List.of(true, false, true),
-                three.stream().map(NfsExport::hasStableHandles).toList());
+                NfsExport.uuids(exported(exported(List.of(), SECOND), FIRST)),
+                NfsExport.uuids(three));
+        assertEquals(
+                2,
+                NfsExport.uuids(three)
+                        .lines()
+                        .map(line -> line.split("-", 2)[0])
+                        .distinct()
+                        .count());
     }
 
     @Test

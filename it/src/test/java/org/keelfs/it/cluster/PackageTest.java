@@ -130,6 +130,8 @@ final class PackageTest {
             echo more >>/data/release
             nfs-ls 'nfs://127.0.0.1/data?version=4' | grep " $(stat -c %s /data/release) release"
             keelfs nfs list | grep /data
+            # The UUIDs of mounts need this library.
+            grep -q libblkid /proc/$(systemctl show -P MainPID keelfs-nfs)/maps
             keelfs nfs remove /data
             # One of two gateways runs only on request.
             mkdir /data/part; touch /data/part/inner

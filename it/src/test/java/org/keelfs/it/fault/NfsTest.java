@@ -101,16 +101,19 @@ final class NfsTest {
     }
 
     @Test
-    void twoMountsOfOneGatewayStayApart() {
+    void twoMountsOfOneGatewayStayApartAndKeepTheirHandles() {
         run(
                 """
                 mkdir $A/second; echo first >$A/f; echo second >$A/second/f
                 start_gateway one $D/mnt2 "$export; mount --bind $D/mnt1 /srv; $KEELFS nfs export /srv/$N/second --to 10.99.0.0/24"
-                grep 'clients of /srv must mount again' one/said
                 for v in 3 4; do
                     client_mount $v /mnt/$N first$v; client_mount $v /srv/$N/second second$v
                     is "$(client "cat /mnt/{first,second}$v/f" | xargs)" 'first second'
                 done
+
+                # Each mount gets another device number, and one gets that of the other.
+                stop_gateway; start_gateway one $D/mnt1 "mount --bind $D/mnt3 /srv"
+                is "$(client 'for f in /mnt/{first,second}{3,4}/f; do dd if=$f iflag=direct status=none; done' | xargs)" 'first first second second'
                 """);
     }
 
