@@ -52,7 +52,6 @@ import org.keelfs.config.TlsFiles;
 import org.keelfs.crypto.VolumeKeys;
 import org.keelfs.join.CertificateRenewer;
 import org.keelfs.metrics.Meters;
-import org.keelfs.metrics.MetricsEndpoint;
 import org.keelfs.model.InodeId;
 import org.keelfs.rpc.LeaderFinder;
 import org.keelfs.rpc.RpcCaller;
@@ -309,10 +308,7 @@ public final class ClientStack implements AutoCloseable {
     }
 
     private void serveMetrics() {
-        MetricsEndpoint metrics = MountMetrics.serve(config.metricsPort(), meters);
-        if (metrics != null) {
-            closers.push(metrics::close);
-        }
+        closers.push(MountMetrics.serve(config.metricsPort(), meters, timer));
     }
 
     private MountInspector newInspector(String directory, Activity activity, ChunkIo io)

@@ -6,13 +6,14 @@ import java.net.InetSocketAddress;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
-import org.keelfs.base.Errno;
-import org.keelfs.base.FsException;
+import org.keelfs.base.ThrottledLog;
 import org.keelfs.client.activity.Activity;
 import org.keelfs.client.data.DataStatistics;
 import org.keelfs.client.quorum.Distance;
@@ -24,25 +25,56 @@ import org.keelfs.metrics.Metric;
 import org.keelfs.metrics.MetricsEndpoint;
 import org.keelfs.metrics.RpcMetrics;
 import org.keelfs.rpc.RpcStatistics;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Metrics of a mount for Prometheus. */
 final class MountMetrics {
+    private static final Logger LOG = LoggerFactory.getLogger(MountMetrics.class);
+    private static final long RETRY_S = 2;
+
     private MountMetrics() {}
 
-    /** Serves on 127.0.0.1. Null for port 0. Throws an FsException with a message of one line. */
-    static @Nullable MetricsEndpoint serve(int port, Meters meters) {
+    /**
+     * Serves on 127.0.0.1 as soon as the port is free. The last mount keeps it while it serves a
+     * container.
+     *
+     * @param port 0: none
+     * @return ends the service
+     */
+    static Runnable serve(int port, Meters meters, ScheduledExecutorService timer) {
         if (port == 0) {
-            return null;
+            return () -> {};
         }
-        try {
-            return new MetricsEndpoint(
-                    new InetSocketAddress(InetAddress.getLoopbackAddress(), port),
-                    Executors.newThreadPerTaskExecutor(
-                            Thread.ofVirtual().name("keelfs-metrics-", 0).factory()),
-                    meters::scrape);
-        } catch (IOException e) {
-            throw new FsException(Errno.EBUSY, String.valueOf(e.getMessage()));
-        }
+        var endpoint = new CompletableFuture<MetricsEndpoint>();
+        var log = new ThrottledLog(System::nanoTime, TimeUnit.HOURS.toNanos(1), LOG::warn);
+        Runnable attempt =
+                () -> {
+                    try {
+                        var opened =
+                                new MetricsEndpoint(
+                                        new InetSocketAddress(
+                                                InetAddress.getLoopbackAddress(), port),
+                                        Executors.newThreadPerTaskExecutor(
+                                                Thread.ofVirtual()
+                                                        .name("keelfs-metrics-", 0)
+                                                        .factory()),
+                                        meters::scrape);
+                        if (!endpoint.complete(opened)) {
+                            opened.close();
+                        }
+                    } catch (IOException e) {
+                        log.say(port, e.getMessage() + "; the mount keeps trying");
+                    }
+                };
+        attempt.run();
+        var retries = timer.scheduleWithFixedDelay(attempt, RETRY_S, RETRY_S, TimeUnit.SECONDS);
+        var _ = endpoint.whenComplete((_, _) -> retries.cancel(false));
+        return () -> {
+            if (!endpoint.cancel(false)) {
+                endpoint.join().close();
+            }
+        };
     }
 
     static Meters of(
