@@ -8,6 +8,8 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.schema.AuditTables;
 import org.keelfs.wire.proto.AuditProto;
@@ -39,11 +41,17 @@ public record AuditChains(AuditTables rows) {
 
     /**
      * A holder gets this part of the limit for each day. The overflow is sure of a quarter. So one
-     * holder needs 12 days to replace the main chain.
+     * holder needs 8 days to replace the main chain.
      */
     private static final int DAILY_SHARE = 16;
 
     private static final int OVERFLOW_SHARE = 4;
+
+    /**
+     * A uid gets this part of the share also if others have used it up. All uids together get half
+     * a share more.
+     */
+    private static final int UID_SHARE = 8;
 
     /** A full log drops this part of its limit at once, so that few records need a scan. */
     private static final int DROPPED_SHARE = 64;
@@ -63,7 +71,7 @@ public record AuditChains(AuditTables rows) {
     private static final String ALERTS = "alerts";
     private static final String USAGE = "usage:";
 
-    /** Appends one record, and the alerts that it causes. */
+    /** Appends one record to each chain that gets events, and the alerts that it causes. */
     public void append(AuditStamp stamp, long session, List<AuditEvent> events) {
         AuditHead.Builder head = head().toBuilder();
         var usage =
@@ -75,16 +83,33 @@ public record AuditChains(AuditTables rows) {
         // rest.
         long room = events.stream().allMatch(AuditChains::isCheap) ? share / 2 : share;
         long before = usage.bytes();
-        int chain = before < room ? MAIN : OVERFLOW;
-        var record =
-                AuditRecord.newBuilder()
-                        .setWho(stamp.who())
-                        .setTimeMs(stamp.timeMs())
-                        .setSession(session)
-                        .addAllEvents(events);
-        long bytes = put(head, chain, record);
-        List<AuditAlert> alerts =
-                usage.add(stamp, events, chain == MAIN ? bytes : 0, () -> isFirstDay(stamp));
+        Map<Boolean, List<AuditEvent>> inMain =
+                events.stream()
+                        .collect(
+                                Collectors.partitioningBy(
+                                        event ->
+                                                before < room
+                                                        || (event.hasUid()
+                                                                && usage.bytesOf(event.getUid())
+                                                                        < share / UID_SHARE
+                                                                && before < share + share / 2)));
+        long bytes = 0;
+        for (int chain = 0; chain < CHAINS; chain++) {
+            List<AuditEvent> part = inMain.getOrDefault(chain == MAIN, List.of());
+            if (!part.isEmpty()) {
+                long added =
+                        put(
+                                head,
+                                chain,
+                                AuditRecord.newBuilder()
+                                        .setWho(stamp.who())
+                                        .setTimeMs(stamp.timeMs())
+                                        .setSession(session)
+                                        .addAllEvents(part));
+                bytes += chain == MAIN ? added : 0;
+            }
+        }
+        List<AuditAlert> alerts = usage.add(stamp, events, bytes, () -> isFirstDay(stamp));
         boolean all = usage.bytes() >= share;
         if (before < (all ? share : share / 2)
                 && usage.bytes() >= share / 2

@@ -142,8 +142,17 @@ public record AuditSearch(AuditTables rows, AuditReadRequest request) {
                 || (event.hasUid() && user.equals(Integer.toUnsignedString(event.getUid())));
     }
 
-    /** A wanted path without a volume matches in every volume. */
+    /**
+     * A wanted path without a volume matches in every volume. It also matches in every snapshot.
+     */
     private boolean isBelow(String path) {
+        return isLiterallyBelow(path)
+                || (path.contains(":/.snapshots/")
+                        && isLiterallyBelow(
+                                path.replaceFirst("^([^/]*:)/\\.snapshots/[^/]+", "$1")));
+    }
+
+    private boolean isLiterallyBelow(String path) {
         String wanted = request.getPath();
         if (wanted.isEmpty()) {
             return true;

@@ -2,6 +2,8 @@ package org.keelfs.audit;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 import org.keelfs.wire.proto.AuditProto.AuditAlert;
 import org.keelfs.wire.proto.AuditProto.AuditEvent;
@@ -23,12 +25,16 @@ final class HolderUsage {
 
     private static final long COUNT_MIN = 1_000;
 
+    /** The busiest uids of a holder, whose bytes are kept. */
+    private static final int UIDS_MAX = 64;
+
     /** The server's reads and the mount's opens count apart: most files have both. */
     private static final List<String> KINDS = List.of("reads", "opens", "removals", "refusals");
 
     private final long window;
     private final long[] counts = new long[KINDS.size()];
     private final long[] peaks = new long[DAYS * KINDS.size()];
+    private final Map<Integer, Long> uidBytes = new TreeMap<>();
     private long bytes;
 
     HolderUsage(AuditUsage stored, long nowMs) {
@@ -39,6 +45,11 @@ final class HolderUsage {
             return;
         }
         bytes = day == storedDay ? stored.getBytes() : 0;
+        for (int i = 0;
+                day == storedDay && i < Math.min(stored.getUidsCount(), stored.getUidBytesCount());
+                i++) {
+            uidBytes.put(stored.getUids(i), stored.getUidBytes(i));
+        }
         // The peaks of today come first.
         int shift = Math.clamp(day - storedDay, 0, DAYS) * KINDS.size();
         for (int i = shift; i < peaks.length; i++) {
@@ -58,6 +69,11 @@ final class HolderUsage {
         return bytes;
     }
 
+    /** Bytes of the events of one uid today, in both chains. */
+    long bytesOf(int uid) {
+        return uidBytes.getOrDefault(uid, 0L);
+    }
+
     /**
      * Counts a record. Returns an alert for each count that has just become unusual.
      *
@@ -72,6 +88,12 @@ final class HolderUsage {
         bytes += recordBytes;
         long[] before = counts.clone();
         for (AuditEvent event : events) {
+            if (event.hasUid()) {
+                uidBytes.merge(
+                        event.getUid(),
+                        (long) event.getSerializedSize() + AuditChains.HASH_BYTES,
+                        Long::sum);
+            }
             int kind = kindOf(event);
             if (kind >= 0) {
                 counts[kind] += 1 + event.getRepeats();
@@ -122,6 +144,10 @@ final class HolderUsage {
 
     AuditUsage stored() {
         var out = AuditUsage.newBuilder().setWindow(window).setBytes(bytes);
+        uidBytes.entrySet().stream()
+                .sorted(Map.Entry.<Integer, Long>comparingByValue().reversed())
+                .limit(UIDS_MAX)
+                .forEach(each -> out.addUids(each.getKey()).addUidBytes(each.getValue()));
         for (long count : counts) {
             out.addCounts(count);
         }

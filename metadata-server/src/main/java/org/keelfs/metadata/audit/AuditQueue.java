@@ -28,8 +28,10 @@ final class AuditQueue {
 
     private static final int EVENTS_MAX = 100_000;
 
-    /** A lane always has room for this many events. */
+    /** A lane always has room for this many events of each uid, or of uids with one remainder. */
     private static final int SURE_EVENTS = 128;
+
+    private static final int UID_REMAINDERS = 31;
 
     /** The events of one holder for one record. */
     record Batch(String holder, List<Pending> events) {}
@@ -40,6 +42,7 @@ final class AuditQueue {
 
     private static final class Waiting {
         final ArrayDeque<Pending> events = new ArrayDeque<>();
+        final int[] byUid = new int[UID_REMAINDERS];
         final Map<Counted, Long> counts = new LinkedHashMap<>();
     }
 
@@ -55,15 +58,22 @@ final class AuditQueue {
         Waiting waiting = lanes.computeIfAbsent(lane, _ -> new Waiting());
         int room = lane.cheap() ? EVENTS_MAX / 2 : EVENTS_MAX;
         int own = waiting.events.size();
-        if (listed && (own < SURE_EVENTS || (own < HOLDER_EVENTS_MAX && eventCount < room))) {
+        if (listed
+                && (waiting.byUid[remainder(event)] < SURE_EVENTS
+                        || (own < HOLDER_EVENTS_MAX && eventCount < room))) {
             waiting.events.add(pending);
             eventCount++;
+            waiting.byUid[remainder(event)]++;
         } else {
             waiting.counts.merge(
                     new Counted(event.getAction(), event.getSource(), event.getErrno()),
                     1 + event.getRepeats(),
                     Long::sum);
         }
+    }
+
+    private static int remainder(AuditEvent event) {
+        return Math.floorMod(event.getUid(), UID_REMAINDERS);
     }
 
     /** Takes the next record's events, from each lane in turn. Null: nothing waits. */
@@ -89,6 +99,7 @@ final class AuditQueue {
         while (events.size() < RECORD_EVENTS && !waiting.events.isEmpty()) {
             events.add(waiting.events.remove());
             eventCount--;
+            waiting.byUid[remainder(events.getLast().event())]--;
         }
         if (!waiting.events.isEmpty()) {
             lanes.put(first.getKey(), waiting);

@@ -11,6 +11,7 @@ import org.keelfs.audit.AuditStamp;
 import org.keelfs.metadata.log.Transaction;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.namespace.NamespaceReads;
 import org.keelfs.schema.Tables;
 import org.keelfs.wire.proto.AuditProto.AuditEvent;
 import org.keelfs.wire.proto.AuditProto.AuditRecord;
@@ -74,6 +75,10 @@ sealed interface AuditTransaction extends Transaction<Boolean> {
                                 each.volume(), volume -> new AuditPaths(tables, volume));
                 var inode = new InodeId(each.event().getInode());
                 Name name = each.name();
+                if (NamespaceReads.isOfOtherVolume(tables, each.volume(), inode)) {
+                    events.add(each.event().toBuilder().setPath(AuditPaths.unknown(inode)).build());
+                    continue;
+                }
                 String path = name == null ? paths.of(inode) : paths.of(inode, name);
                 if (path.equals(AuditPaths.unknown(inode))) {
                     removed = removed == null ? latelyRemoved(chains) : removed;
