@@ -180,7 +180,7 @@ public final class Xattrs {
     }
 
     /** Bytes of all attributes when this one has this value. */
-    static int totalWith(NamespaceTables tables, InodeRow row, XattrRow xattr) {
+    public static int totalWith(NamespaceTables tables, InodeRow row, XattrRow xattr) {
         return row.xattrBytes() - bytesOf(tables, row.id(), xattr.name()) + bytesOf(xattr);
     }
 
@@ -220,7 +220,8 @@ public final class Xattrs {
         return value == null ? 0 : name.length() + value.length;
     }
 
-    private static int bytesOf(XattrRow xattr) {
+    /** What an attribute adds to {@link InodeRow#xattrBytes}. */
+    public static int bytesOf(XattrRow xattr) {
         return xattr.name().length() + xattr.value().length;
     }
 }

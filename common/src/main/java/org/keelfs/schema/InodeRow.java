@@ -42,6 +42,12 @@ public record InodeRow(
     /** Bit for security.capability. */
     public static final int CAPABILITY = 4;
 
+    /**
+     * Bit for a row whose links and attributes are in the usage sums. Rows of release 0.1.0 get it
+     * with their next change.
+     */
+    public static final int EXTRAS_COUNTED = 8;
+
     /** Target of all inodes that are no symlinks. */
     public static final byte[] NO_TARGET = {};
 
@@ -79,6 +85,21 @@ public record InodeRow(
 
     public boolean hasXattrBit(int bit) {
         return (xattrBits & bit) != 0;
+    }
+
+    /** This row with {@link #EXTRAS_COUNTED}. */
+    public InodeRow withExtrasCounted() {
+        return new InodeRow(
+                attributes,
+                volume,
+                parent,
+                nextPosition,
+                trimBound,
+                xattrBits | EXTRAS_COUNTED,
+                xattrBytes,
+                target,
+                linkable,
+                touchedAt);
     }
 
     public boolean hasFlag(int flag) {

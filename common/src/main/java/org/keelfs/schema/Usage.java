@@ -23,6 +23,9 @@ public record Usage(long blocks, long files) {
     /** The last chunk of a file reaches beyond its end by less than the largest chunk. */
     private static final long CHUNK_BYTES_MAX = 64 << 20;
 
+    /** So many long names take a block. */
+    private static final int NAMES_PER_FILE = 16;
+
     /** The blocks of a file with this size. */
     public static long blocksOf(long bytes) {
         return Math.clamp(Math.ceilDiv(bytes, BLOCK_BYTES), 0, FILE_BLOCKS_MAX);
@@ -43,7 +46,27 @@ public record Usage(long blocks, long files) {
      * malicious client may never send a size.
      */
     public static Usage of(InodeRow row) {
-        return of(row.attributes()).max(new Usage(blocksOfChunkEnd(row.trimBound()), 1));
+        return of(row.attributes())
+                .max(
+                        new Usage(
+                                blocksOfChunkEnd(row.trimBound()),
+                                1
+                                        + (row.hasXattrBit(InodeRow.EXTRAS_COUNTED)
+                                                ? extraFiles(row)
+                                                : 0)));
+    }
+
+    /** {@link #extraFiles(int, int)} of an inode. The links of a directory are no names. */
+    public static int extraFiles(InodeRow row) {
+        return extraFiles(row.isDirectory() ? 0 : row.attributes().linkCount(), row.xattrBytes());
+    }
+
+    /**
+     * The further files that an inode counts for its names and its extended attributes. Both take
+     * space on the metadata disk.
+     */
+    public static int extraFiles(int names, int xattrBytes) {
+        return names / NAMES_PER_FILE + xattrBytes / BLOCK_BYTES;
     }
 
     public Usage plus(Usage other) {

@@ -22,6 +22,7 @@ import org.keelfs.schema.EntryRow;
 import org.keelfs.schema.GarbageRow;
 import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.LinkRow;
+import org.keelfs.schema.MetadataFormat;
 import org.keelfs.schema.MonitorTables;
 import org.keelfs.schema.NodeRow;
 import org.keelfs.schema.NodeSetEntry;
@@ -35,6 +36,7 @@ import org.keelfs.schema.RevocationRow;
 import org.keelfs.schema.SessionRow;
 import org.keelfs.schema.SnapshotTables;
 import org.keelfs.schema.Tables;
+import org.keelfs.schema.Usage;
 import org.keelfs.schema.UsageTables;
 import org.keelfs.schema.VolumeRow;
 import org.keelfs.schema.XattrRow;
@@ -94,7 +96,11 @@ public final class StoredTables implements Tables {
 
     @Override
     public void putInode(InodeRow row) {
-        keys.put(Family.INODE, Keys.of(row.id().value()), RowMessages.encode(row));
+        boolean counts = Usage.extraFiles(row) > 0 && MetadataFormat.isNewest(this);
+        keys.put(
+                Family.INODE,
+                Keys.of(row.id().value()),
+                RowMessages.encode(counts ? row.withExtrasCounted() : row));
     }
 
     @Override

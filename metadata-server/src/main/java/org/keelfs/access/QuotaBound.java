@@ -13,9 +13,12 @@ import org.keelfs.model.InodeId;
 import org.keelfs.namespace.CommandQueue;
 import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.IssuedCommand;
+import org.keelfs.namespace.LinkCommand;
 import org.keelfs.namespace.Modes;
 import org.keelfs.namespace.QuotaSearch;
 import org.keelfs.namespace.RenameCommand;
+import org.keelfs.namespace.SetXattrCommand;
+import org.keelfs.namespace.Xattrs;
 import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.QuotaAccount;
 import org.keelfs.schema.QuotaRow;
@@ -23,6 +26,7 @@ import org.keelfs.schema.QuotaUse;
 import org.keelfs.schema.SessionRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.schema.Usage;
+import org.keelfs.schema.XattrRow;
 
 /**
  * The server's own bound, for clients that ignore quotas (DESIGN, "Quotas"). It lies above all that
@@ -70,19 +74,38 @@ public final class QuotaBound {
         }
     }
 
-    /** Marks the commands of a batch that would create an inode above the bound. */
+    /**
+     * Marks the commands of a batch that would add an inode, a name or an attribute above the
+     * bound.
+     */
     public static void screen(Tables tables, int volume, List<IssuedCommand> commands) {
-        if (commands.stream().allMatch(issued -> parentOfNew(issued) == null)
+        if (commands.stream()
+                        .allMatch(issued -> parentOfNew(issued) == null && extended(issued) == null)
                 || !tables.usage().hasQuotas(volume)) {
             return;
         }
         QuotaSearch search = search(tables, volume);
         Map<InodeId, Optional<InodeRow>> parents = new LinkedHashMap<>();
+        var growth = new Growth();
         long margin = tables.usage().sessionsMax(volume) * FILES_PER_SESSION;
         for (int i = 0; i < commands.size(); i++) {
             IssuedCommand issued = commands.get(i);
             InodeId parent = parentOfNew(issued);
             if (parent == null) {
+                if (extended(issued) instanceof InodeId id
+                        && tables.inode(id) instanceof InodeRow row
+                        && row.volume() == volume
+                        && growth.addsFiles(tables, row, issued)
+                        && isAbove(
+                                quotasOf(
+                                        search,
+                                        volume,
+                                        id,
+                                        row.attributes().uid(),
+                                        row.attributes().gid()),
+                                margin)) {
+                    commands.set(i, issued.withRefusal(Errno.EDQUOT));
+                }
                 continue;
             }
             int gid =
@@ -91,14 +114,53 @@ public final class QuotaBound {
                             .filter(directory -> (directory.mode() & Modes.SETGID) != 0)
                             .map(Attributes::gid)
                             .orElse(issued.caller().gid());
-            for (QuotaUse use : quotasOf(search, volume, parent, issued.caller().uid(), gid)) {
-                long over = use.used().files() - start(use).files();
-
-                if (over > 0 && over >= margin) {
-                    commands.set(i, issued.withRefusal(Errno.EDQUOT));
-                }
+            if (isAbove(quotasOf(search, volume, parent, issued.caller().uid(), gid), margin)) {
+                commands.set(i, issued.withRefusal(Errno.EDQUOT));
             }
         }
+    }
+
+    private static boolean isAbove(List<QuotaUse> quotas, long margin) {
+        return quotas.stream()
+                .anyMatch(use -> use.used().files() - start(use).files() >= Math.max(1, margin));
+    }
+
+    /**
+     * The names and attribute bytes that a batch adds to each inode. A mount reserves no room for a
+     * command that adds no file.
+     */
+    private static final class Growth {
+        private final Map<InodeId, Integer> names = new LinkedHashMap<>();
+        private final Map<InodeId, Integer> bytes = new LinkedHashMap<>();
+
+        boolean addsFiles(Tables tables, InodeRow row, IssuedCommand issued) {
+            if (issued.command() instanceof SetXattrCommand set) {
+                int more =
+                        Xattrs.totalWith(tables, row, new XattrRow(set.name(), set.value()))
+                                - row.xattrBytes();
+                return more > 0
+                        && Usage.extraFiles(
+                                        0,
+                                        row.xattrBytes()
+                                                + bytes.merge(row.id(), more, Integer::sum))
+                                > Usage.extraFiles(0, row.xattrBytes());
+            }
+            int had = row.attributes().linkCount();
+            return Usage.extraFiles(had + names.merge(row.id(), 1, Integer::sum), 0)
+                    > Usage.extraFiles(had, 0);
+        }
+    }
+
+    /** The inode to which a command would add a name or an attribute, or null. */
+    private static @Nullable InodeId extended(IssuedCommand issued) {
+        if (issued.refusal() != null) {
+            return null;
+        }
+        return switch (issued.command()) {
+            case LinkCommand link -> link.inode();
+            case SetXattrCommand set -> set.inode();
+            default -> null;
+        };
     }
 
     /** The directory in which a command would create an inode, or null. */

@@ -3,7 +3,9 @@ package org.keelfs.client.quota;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -21,8 +23,10 @@ import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.namespace.Modes;
+import org.keelfs.namespace.Xattrs;
 import org.keelfs.schema.QuotaAccount;
 import org.keelfs.schema.Usage;
+import org.keelfs.schema.XattrRow;
 import org.keelfs.wire.QuotaCodec;
 import org.keelfs.wire.proto.QuotaProto.QuotaValue;
 import org.keelfs.wire.proto.QuotaProto.RoomReply;
@@ -86,6 +90,44 @@ public final class MountQuotas {
 
     private QuotaReservations.Search searchOf(Call call, Attributes file) {
         return anew -> rooms.find(call, file.inode(), owners(file.uid(), file.gid()), anew).all();
+    }
+
+    /** Room for one more name of a file, where the file counts now. */
+    public Reservation newName(Call call, InodeId inode) {
+        if (areAbsent()) {
+            return Reservation.none();
+        }
+        int names = reader.attributes(call, inode).linkCount();
+        return extend(call, inode, Usage.extraFiles(names + 1, 0) - Usage.extraFiles(names, 0));
+    }
+
+    /** Room for a new value of an extended attribute. */
+    public Reservation xattr(Call call, InodeId inode, Name name, byte[] value) {
+        if (areAbsent()) {
+            return Reservation.none();
+        }
+        var all = new HashMap<>(reader.xattrs(call, inode));
+        int before = extraFiles(all);
+        all.put(name, value);
+        return extend(call, inode, extraFiles(all) - before);
+    }
+
+    private static int extraFiles(Map<Name, byte[]> xattrs) {
+        return Usage.extraFiles(
+                0,
+                xattrs.entrySet().stream()
+                        .mapToInt(
+                                each ->
+                                        Xattrs.bytesOf(
+                                                new XattrRow(each.getKey(), each.getValue())))
+                        .sum());
+    }
+
+    private Reservation extend(Call call, InodeId inode, int files) {
+        return files <= 0
+                ? Reservation.none()
+                : rooms.reserve(
+                        call, searchOf(call, reader.attributes(call, inode)), new Usage(0, files));
     }
 
     /**

@@ -77,7 +77,7 @@ final class FileOperations {
         this.writeBacks = writeBacks;
         this.locks = locks;
         this.freeSpace = freeSpace;
-        this.xattrs = new XattrOperations(writer, cache, reader);
+        this.xattrs = new XattrOperations(writer, cache, reader, quotas);
     }
 
     /** The kernel reads or writes a page. Without a cached handle the file must be mapped. */

@@ -455,8 +455,10 @@ final class NamespaceOperations {
     }
 
     Entry link(Call call, InodeId inode, InodeId parent, Name name) {
-        try (Reservation room = quotas.link(call, inode, parent)) {
+        try (Reservation forName = quotas.newName(call, inode);
+                Reservation room = quotas.link(call, inode, parent)) {
             Entry linked = addName(call, inode, parent, name);
+            forName.use();
             room.use();
             return linked;
         }

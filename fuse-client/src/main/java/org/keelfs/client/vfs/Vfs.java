@@ -170,7 +170,7 @@ public final class Vfs implements FileSystem {
                 new NamespaceOperations(parts, meta, kernelNames, moved, ahead, opens, delegation);
         this.removals =
                 new UnlinkRenameOperations(parts, names, sizes, delegation, kept, ahead, freeSpace);
-        this.xattrs = new XattrOperations(writer, cache, reader);
+        this.xattrs = new XattrOperations(writer, cache, reader, quotas);
         this.packed = new PackOperations(parts, sizes, this::in);
         this.permissions =
                 new InodePermissions(parts, session, this::in, kernelNames, delegation, kept);

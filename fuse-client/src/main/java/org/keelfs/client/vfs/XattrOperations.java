@@ -10,6 +10,8 @@ import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.inode.InodeFlags;
 import org.keelfs.client.inode.InodeReader;
 import org.keelfs.client.namespace.NamespaceWriter;
+import org.keelfs.client.quota.MountQuotas;
+import org.keelfs.client.quota.Reservation;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.LinuxCapability;
 import org.keelfs.model.Name;
@@ -25,8 +27,11 @@ final class XattrOperations {
     private final NamespaceWriter writer;
     private final MetadataCache cache;
     private final InodeReader reader;
+    private final MountQuotas quotas;
 
-    XattrOperations(NamespaceWriter writer, MetadataCache cache, InodeReader reader) {
+    XattrOperations(
+            NamespaceWriter writer, MetadataCache cache, InodeReader reader, MountQuotas quotas) {
+        this.quotas = quotas;
         this.writer = writer;
         this.cache = cache;
         this.reader = reader;
@@ -59,7 +64,10 @@ final class XattrOperations {
         if (value.length > Xattrs.ENCRYPTED_VALUE_BYTES_MAX) {
             throw new FsException(Errno.E2BIG);
         }
-        change(call, inode, new SetXattrCommand(inode, name, value, flags, killSgid));
+        try (Reservation room = quotas.xattr(call, inode, name, value)) {
+            change(call, inode, new SetXattrCommand(inode, name, value, flags, killSgid));
+            room.use();
+        }
     }
 
     void remove(Call call, InodeId inode, Name name) {
