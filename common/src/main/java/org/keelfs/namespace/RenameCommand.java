@@ -45,6 +45,9 @@ public record RenameCommand(
      */
     public static final int WHITEOUT = 4;
 
+    /** Levels that the search for a loop climbs: twice as many as PATH_MAX allows. */
+    private static final int DEPTH_MAX = 4_096;
+
     /** A command that pins nothing. */
     public RenameCommand(
             InodeId oldParent, Name oldName, InodeId newParent, Name newName, int flags) {
@@ -123,7 +126,8 @@ public record RenameCommand(
     private static boolean isSelfOrAncestor(
             NamespaceTables tables, InodeId ancestor, InodeId directory) {
         InodeId at = directory;
-        while (!at.equals(ancestor)) {
+        for (int depth = 0; !at.equals(ancestor); depth++) {
+            FsException.require(depth <= DEPTH_MAX, Errno.ELOOP, "the directory lies too deep");
             InodeRow row = tables.inode(at);
             if (row == null || row.parent().equals(at)) {
                 return false;

@@ -8,7 +8,10 @@ import org.keelfs.model.SessionId;
 
 /** All tables of the metadata server. */
 public interface Tables extends NamespaceTables {
-    /** Memory of the rows that the running command has read and written; 0 outside of one. */
+    /**
+     * Memory of the rows that the running command has read and written, and a little for each look
+     * at one; 0 outside of one.
+     */
     long heldBytes();
 
     /** Inodes with an id greater than this, at most {@code limit}. */

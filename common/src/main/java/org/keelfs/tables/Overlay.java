@@ -17,6 +17,9 @@ public final class Overlay implements KeySpace {
     /** Heap for a row, beside its key and value. */
     private static final int ROW_BYTES = 80;
 
+    /** A look at a row costs time, also if the row is held already. */
+    private static final int LOOK_BYTES = 24;
+
     private final KeySpace base;
     private final MemoryKeys changes = new MemoryKeys();
 
@@ -63,6 +66,7 @@ public final class Overlay implements KeySpace {
         if (value == null && !cachesReads) {
             return base.get(family, key);
         }
+        heldBytes += LOOK_BYTES;
         if (value == null) {
             return original(family, key);
         }
@@ -99,7 +103,10 @@ public final class Overlay implements KeySpace {
         heldBytes += ROW_BYTES + key.length;
     }
 
-    /** Memory of the rows that were read and changed, at most. */
+    /**
+     * Memory of the rows that were read and changed, at most, and a little for each look. So a
+     * limit bounds the time too.
+     */
     long heldBytes() {
         return heldBytes;
     }
@@ -121,7 +128,14 @@ public final class Overlay implements KeySpace {
     @Override
     public void scan(Family family, byte[] prefix, byte[] from, Visitor visitor) {
         var changed = changes.rows(family).tailMap(from, true);
-        var merge = new Merge(changed.entrySet().iterator(), prefix, visitor);
+        var merge =
+                new Merge(
+                        changed.entrySet().iterator(),
+                        prefix,
+                        (key, value) -> {
+                            heldBytes += LOOK_BYTES;
+                            return visitor.visit(key, value);
+                        });
         base.scan(family, prefix, from, merge);
         merge.rest();
     }

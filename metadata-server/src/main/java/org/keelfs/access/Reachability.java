@@ -23,6 +23,9 @@ public final class Reachability {
     /** Names of a file that are tried. A lookup by any further name gives a lease. */
     private static final int LINKS_MAX = 256;
 
+    /** After so many names in one call, only the first name of a file is tried. */
+    private static final int CALL_LINKS_MAX = 131_072;
+
     /**
      * Directories that one call reads: a fraction of a second. An honest mount has leases on its
      * way.
@@ -35,6 +38,7 @@ public final class Reachability {
     private final Predicate<InodeId> isLeased;
     private final Set<InodeId> reached = new LinkedHashSet<>();
     private int steps;
+    private int links;
 
     /**
      * @param isLeased whether the session has a lease on an inode
@@ -57,7 +61,9 @@ public final class Reachability {
         if (row.isDirectory()) {
             return row.parent().equals(row.id()) || opens(row.parent());
         }
-        for (LinkRow link : tables.links(row.id(), LINKS_MAX)) {
+        List<LinkRow> names = tables.links(row.id(), links < CALL_LINKS_MAX ? LINKS_MAX : 1);
+        links += names.size();
+        for (LinkRow link : names) {
             if (opens(link.directory())) {
                 return true;
             }
@@ -71,6 +77,9 @@ public final class Reachability {
 
     /** Whether the session reaches this directory, and may search it. */
     private boolean opens(InodeId directory) {
+        if (reached.contains(directory)) {
+            return true;
+        }
         List<InodeId> way = new ArrayList<>();
         for (InodeId at = directory; reached.contains(at) || steps++ < STEPS_MAX; ) {
             InodeRow row = tables.inode(at);

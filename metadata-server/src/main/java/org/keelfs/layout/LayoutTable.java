@@ -147,10 +147,16 @@ public final class LayoutTable<R extends ChunkRequest> {
         }
         VolumeRow volume = tables.volume(request.volume);
         QuotaSearch quotas = QuotaBound.search(tables, request.volume);
+        var reach =
+                new Reachability(
+                        tables,
+                        request.session,
+                        request.rights,
+                        id -> leases.held(request.session, id).mode() != LeaseMode.NONE);
         for (int i = 0; i < request.answers.length; i++) {
             if (request.answers[i] == null) {
                 try {
-                    request.answers[i] = answer(request, i, volume, tables, quotas, nowNs);
+                    request.answers[i] = answer(request, i, volume, tables, quotas, reach, nowNs);
                 } catch (FsException e) {
                     request.answers[i] = ChunkAnswer.refused(e.errno());
                 }
@@ -206,6 +212,7 @@ public final class LayoutTable<R extends ChunkRequest> {
             @Nullable VolumeRow volume,
             Tables tables,
             QuotaSearch quotas,
+            Reachability reach,
             long nowNs) {
         if (leases.isOpen(request.session) && !leases.isActive(request.session)) {
             return ChunkAnswer.refused(Errno.EAGAIN); // It was suspended while the request waited.
@@ -219,7 +226,7 @@ public final class LayoutTable<R extends ChunkRequest> {
         if (!reachable || volume == null) {
             return ChunkAnswer.refused(Errno.ESTALE);
         }
-        want = allowed(request, want, inode, tables);
+        want = allowed(request, want, inode, tables, reach);
         if (inode != null && !inode.attributes().isRegular()) {
             return ChunkAnswer.refused(Errno.EINVAL);
         }
@@ -304,7 +311,12 @@ public final class LayoutTable<R extends ChunkRequest> {
     }
 
     /** The want of a session, as far as its rights go. Throws if they forbid it. */
-    private ChunkWant allowed(R request, ChunkWant want, @Nullable InodeRow inode, Tables tables) {
+    private ChunkWant allowed(
+            R request,
+            ChunkWant want,
+            @Nullable InodeRow inode,
+            Tables tables,
+            Reachability reach) {
         SessionRights rights = request.rights;
         if (want.use() == ChunkWant.Use.SPARE) {
             FsException.require(
@@ -328,12 +340,6 @@ public final class LayoutTable<R extends ChunkRequest> {
                     rights.role() == VolumeRole.WRITER, Errno.EROFS, "a reader creates no file");
             return want;
         }
-        var reach =
-                new Reachability(
-                        tables,
-                        request.session,
-                        rights,
-                        id -> leases.held(request.session, id).mode() != LeaseMode.NONE);
         FsException.require(
                 reach.includes(inode)
                         && SessionPermissions.allows(
