@@ -50,6 +50,11 @@ public final class FairBudget {
         takeAnyway(peer, -amount);
     }
 
+    /** What one peer has. */
+    public synchronized long heldBy(Object peer) {
+        return held.getOrDefault(peer, 0L);
+    }
+
     /** What all peers have. */
     public synchronized long total() {
         return total;

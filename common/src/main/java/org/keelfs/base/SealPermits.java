@@ -1,7 +1,9 @@
 package org.keelfs.base;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -22,6 +24,11 @@ public final class SealPermits {
     @GuardedBy("this")
     private int free;
 
+    @GuardedBy("this")
+    private final Set<CompletableFuture<Void>> slow = new HashSet<>();
+
+    private final int slowMax;
+
     /** As many permits as the heap allows. */
     public SealPermits() {
         this(PERMITS_MAX);
@@ -30,6 +37,7 @@ public final class SealPermits {
     /** The same with a lower limit, of at least 2. */
     public SealPermits(int permitsMax) {
         free = Math.clamp(Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_PERMIT, 2, permitsMax);
+        slowMax = free / 2;
     }
 
     /**
@@ -47,10 +55,21 @@ public final class SealPermits {
         return permit;
     }
 
+    /**
+     * Whether a slow seal may keep its permit. While others wait, slow seals get half of the
+     * permits: a malicious node can prolong a seal at will.
+     */
+    public synchronized boolean mayKeep(CompletableFuture<Void> permit) {
+        return waiting.isEmpty()
+                || slow.contains(permit)
+                || (slow.size() < slowMax && slow.add(permit));
+    }
+
     /** Gives a permit back. A wait for it ends as if it had come. */
     public void release(CompletableFuture<Void> permit) {
         CompletableFuture<Void> next = permit;
         synchronized (this) {
+            slow.remove(permit);
             if (!waiting.remove(permit)) {
                 if (waiting.isEmpty()) {
                     free++;

@@ -30,6 +30,9 @@ final class RoundCaller<O> implements RoundEffects<O> {
     /** Longest wait for a permit. Programs may wait for the round. */
     private static final long PERMIT_MS = 2_000;
 
+    /** Longer than a whole chunk takes at 100 Mbit/s. */
+    private static final long SLOW_NS = 10_000_000_000L;
+
     /**
      * Timestamps that a round may keep without a permit. A program may have written since the copy.
      */
@@ -71,10 +74,17 @@ final class RoundCaller<O> implements RoundEffects<O> {
      */
     O run(Round<O> round, long lateNs) throws InterruptedException {
         try {
-            round.start(System.nanoTime(), this);
+            long beganNs = System.nanoTime();
+            round.start(beganNs, this);
             O result = outcome;
             boolean paused = false;
             while (result == null) {
+                FsException.require(
+                        permit == null
+                                || System.nanoTime() - beganNs < SLOW_NS
+                                || permits.mayKeep(permit),
+                        Errno.EAGAIN,
+                        "too many seals are slow");
                 Arrived next = next(inFlight.dueNs(round) + (paused ? POLL_INTERVAL_NS : 0));
                 paused =
                         next == null

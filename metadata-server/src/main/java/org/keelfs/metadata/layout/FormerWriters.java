@@ -1,6 +1,8 @@
 package org.keelfs.metadata.layout;
 
+import com.google.protobuf.ByteString;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -8,7 +10,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.access.SessionPermissions;
-import org.keelfs.base.BoundedMap;
+import org.keelfs.base.FairBudget;
 import org.keelfs.layout.LayoutRules;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.lease.LeaseTable;
@@ -26,8 +28,11 @@ import org.keelfs.schema.InodeRow;
  * loses this memory. Confined to the service's executor.
  */
 final class FormerWriters {
-    /** About 200 bytes each. Above half of this, the oldest epochs end early. */
-    private static final int GRANTS_MAX = 50_000;
+    /**
+     * About 200 bytes each. One holder gets half. Above half of its share, its oldest epochs end
+     * early.
+     */
+    private static final int GRANTS_MAX = 100_000;
 
     /** So all grants are looked at within a few seconds. */
     private static final int GRANTS_PER_TICK = 1_024;
@@ -59,7 +64,9 @@ final class FormerWriters {
     private final Function<ChunkRow, @Nullable CompletableFuture<?>> seal;
 
     /** In the order in which they are looked at. */
-    private final Map<Key, Grant> grants = BoundedMap.fifo(GRANTS_MAX);
+    private final Map<Key, Grant> grants = new LinkedHashMap<>();
+
+    private final FairBudget shares = new FairBudget(GRANTS_MAX);
 
     /** For each volume, the last epoch before its latest snapshot. */
     private final Map<Integer, Long> snapshotEpochs = new HashMap<>();
@@ -81,10 +88,10 @@ final class FormerWriters {
 
     /** A session gets a capability to write. */
     void onGranted(Layouts.Asker writer, InodeId inode, ChunkRow row) {
-        if (writer.rights().isLimited()) {
-            grants.put(
-                    new Key(row.id(), writer.session()),
-                    new Grant(writer, inode, row.epoch(), row.isShared(), null));
+        var key = new Key(row.id(), writer.session());
+        if (writer.rights().isLimited()
+                && (grants.containsKey(key) || shares.take(writer.certificate(), 1))) {
+            grants.put(key, new Grant(writer, inode, row.epoch(), row.isShared(), null));
         }
     }
 
@@ -104,7 +111,8 @@ final class FormerWriters {
             looksLeft--;
             Key key = grants.keySet().iterator().next();
             Grant grant = Objects.requireNonNull(grants.remove(key));
-            boolean isCrowded = grants.size() > GRANTS_MAX / 2;
+            ByteString holder = grant.writer.certificate();
+            boolean isCrowded = !shares.hasRoom(holder, shares.heldBy(holder));
             boolean isDue =
                     isCrowded
                             || grant.endingSinceNs != null
@@ -115,6 +123,8 @@ final class FormerWriters {
             Grant left = isDue ? end(key.chunk, grant) : grant;
             if (left != null && !(isCrowded && left.endingSinceNs != null)) {
                 grants.put(key, left);
+            } else {
+                shares.giveBack(holder, 1);
             }
         }
     }

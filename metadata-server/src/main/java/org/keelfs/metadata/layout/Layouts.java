@@ -47,6 +47,7 @@ import org.keelfs.schema.ChunkRow;
 import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.PackedChunkRow;
 import org.keelfs.security.capability.CapabilityRights;
+import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.proto.MetadataProto.Layout;
 import org.keelfs.wire.proto.MetadataProto.LayoutReply;
@@ -65,6 +66,9 @@ public final class Layouts {
 
     /** A silent holder of a lease is evicted earlier. */
     private static final long RECALL_NS = 60_000_000_000L;
+
+    /** Of one call. An honest mount sends fewer. */
+    private static final int HAND_OVERS_MAX = 3 * MessageLimits.HAND_OVERS_MAX;
 
     private final ThrottledLog limited = new ThrottledLog(LOG::warn);
     private final MetadataLog log;
@@ -318,7 +322,10 @@ public final class Layouts {
     }
 
     private void settle(Work work) {
-        var sealed = work.unsettled().stream().map(chunk -> sealedByServer(chunk, true)).toList();
+        var sealed =
+                work.unsettled().stream()
+                        .map(chunk -> sealedByServer(work.asker.certificate(), chunk, true))
+                        .toList();
         var _ =
                 CompletableFuture.allOf(sealed.toArray(CompletableFuture<?>[]::new))
                         .thenRunAsync(
@@ -358,12 +365,13 @@ public final class Layouts {
         if (row == null || row.opened() || work.maySeal(row)) {
             return CompletableFuture.completedFuture(answer);
         }
-        return sealedByServer(answer, false);
+        return sealedByServer(work.asker.certificate(), answer, false);
     }
 
-    private CompletableFuture<ChunkAnswer> sealedByServer(ChunkAnswer answer, boolean beforeCopy) {
+    private CompletableFuture<ChunkAnswer> sealedByServer(
+            ByteString holder, ChunkAnswer answer, boolean beforeCopy) {
         ChunkRow row = Objects.requireNonNull(answer.chunk());
-        return seals.seal(row, answer.hint(), beforeCopy)
+        return seals.seal(holder, row, answer.hint(), beforeCopy)
                 .thenComposeAsync(digest -> log.submit(opening(row, digest)), executor)
                 .handleAsync(
                         (done, failure) -> {
@@ -404,7 +412,9 @@ public final class Layouts {
                 .thenComposeAsync(
                         fresh ->
                                 sealedByServer(
-                                        new ChunkAnswer(null, fresh, fresh.hint(), null), true),
+                                        ByteString.EMPTY,
+                                        new ChunkAnswer(null, fresh, fresh.hint(), null),
+                                        true),
                         executor)
                 .whenCompleteAsync((_, _) -> endChange(row), executor);
     }
@@ -596,6 +606,7 @@ public final class Layouts {
         List<WholeChunk> given =
                 returns.stream()
                         .flatMap(one -> one.getHandOversList().stream())
+                        .limit(HAND_OVERS_MAX)
                         .map(RegisterCodec::decode)
                         .toList();
         List<ChunkChange> changes = new ArrayList<>(given.size() + returns.size());

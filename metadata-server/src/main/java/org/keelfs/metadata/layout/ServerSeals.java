@@ -2,7 +2,9 @@ package org.keelfs.metadata.layout;
 
 import com.google.protobuf.ByteString;
 import java.util.ArrayDeque;
+import java.util.LinkedHashMap;
 import java.util.Queue;
+import java.util.SequencedMap;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
@@ -44,7 +46,9 @@ final class ServerSeals {
     private final NodeTable nodes;
     private final NodeLinks links;
     private final CapabilityIssuer issuer;
-    private final Queue<Order> queued = new ArrayDeque<>();
+
+    /** By holder. The holders take turns. */
+    private final SequencedMap<ByteString, Queue<Order>> queued = new LinkedHashMap<>();
 
     private int running;
 
@@ -56,7 +60,8 @@ final class ServerSeals {
     }
 
     /** Completes when a majority is sealed in the row's epoch. Call it only once for an epoch. */
-    CompletableFuture<Digest> seal(ChunkRow row, @Nullable Hint hint, boolean beforeCopy) {
+    CompletableFuture<Digest> seal(
+            ByteString holder, ChunkRow row, @Nullable Hint hint, boolean beforeCopy) {
         var order =
                 new Order(
                         row,
@@ -64,14 +69,18 @@ final class ServerSeals {
                         beforeCopy,
                         context.clock().nanoTime(),
                         new CompletableFuture<>());
-        queued.add(order);
+        queued.computeIfAbsent(holder, _ -> new ArrayDeque<>()).add(order);
         sendNext();
         return order.done;
     }
 
     private void sendNext() {
         while (running < ORDERS_MAX && !queued.isEmpty()) {
-            Order order = queued.remove();
+            var turn = queued.pollFirstEntry();
+            Order order = turn.getValue().remove();
+            if (!turn.getValue().isEmpty()) {
+                queued.put(turn.getKey(), turn.getValue());
+            }
             long nowNs = context.clock().nanoTime();
             if (nowNs - order.sinceNs >= QUEUED_MAX_NS) {
                 order.done.completeExceptionally(
