@@ -1,6 +1,7 @@
 package org.keelfs.lease;
 
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -32,6 +33,7 @@ public final class LeaseTable {
     private final LeaseQueues queues;
     private final LongSupplier lastEpoch;
     private long lastOrder;
+    private final Set<SessionId> limited = new LinkedHashSet<>();
     private long restartedNs;
     private long lastEviction;
 
@@ -70,6 +72,14 @@ public final class LeaseTable {
             queues.beginGrace();
         }
         restartedNs = nowNs;
+    }
+
+    /**
+     * Gives a session of {@link #onRestart} only one term to reclaim. It is below the role root,
+     * and could prolong each failover.
+     */
+    public void limitReclaim(SessionId session) {
+        limited.add(session);
     }
 
     /**
@@ -650,7 +660,9 @@ public final class LeaseTable {
      */
     private long reclaimDeadlineNs(LeaseSession session) {
         return Math.min(
-                restartedNs + RECLAIM_TERMS_MAX * session.silenceNs,
+                restartedNs
+                        + (limited.contains(session.id) ? 1 : RECLAIM_TERMS_MAX)
+                                * session.silenceNs,
                 session.heardNs + session.silenceNs);
     }
 

@@ -26,6 +26,7 @@ public final class InodeLocks {
     private final Map<Long, RangeLock> waiting = new LinkedHashMap<>();
 
     private final ObjIntConsumer<SessionId> total;
+    private final LockSteps steps;
     private int rangeCount;
 
     public InodeLocks() {
@@ -36,6 +37,11 @@ public final class InodeLocks {
      * @param total gets each change of {@link #rangeCount}, with the session of the ranges
      */
     public InodeLocks(ObjIntConsumer<SessionId> total) {
+        this(total, new LockSteps());
+    }
+
+    InodeLocks(ObjIntConsumer<SessionId> total, LockSteps steps) {
+        this.steps = steps;
         this.total = total;
     }
 
@@ -79,8 +85,8 @@ public final class InodeLocks {
         }
     }
 
-    private static @Nullable RangeLock firstConflict(
-            TreeMap<Long, RangeLock> ranges, RangeLock wanted) {
+    private @Nullable RangeLock firstConflict(TreeMap<Long, RangeLock> ranges, RangeLock wanted) {
+        steps.take();
         LockOwner owner = ranges.firstEntry().getValue().owner();
         if (owner.kind() != wanted.owner().kind() || owner.equals(wanted.owner())) {
             return null;
@@ -90,6 +96,7 @@ public final class InodeLocks {
             at = ranges.higherEntry(wanted.start());
         }
         while (at != null && at.getKey() <= wanted.end()) {
+            steps.take();
             if (at.getValue().conflicts(wanted)) {
                 return at.getValue();
             }
@@ -286,6 +293,9 @@ public final class InodeLocks {
      */
     public @Nullable Granted grantNext() {
         for (Map.Entry<Long, RangeLock> wait : waiting.entrySet()) {
+            if (!steps.areLeft()) {
+                break;
+            }
             if (conflict(wait.getValue()) == null) {
                 var granted = new Granted(wait.getKey(), wait.getValue());
                 waiting.remove(granted.token);

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FairBudget;
@@ -46,6 +47,7 @@ public final class LockTable {
     private final LeaseTable leases;
     private final FairBudget memory;
     private final LockWaits waits;
+    private final Function<SessionId, Object> holders;
     private final Map<InodeId, Inode> inodes = new LinkedHashMap<>();
     private final Map<SessionId, Session> sessions = new LinkedHashMap<>();
     private long nextSweepNs;
@@ -61,7 +63,12 @@ public final class LockTable {
         /** Inodes whose locks the session has not reclaimed since its suspension. */
         final Set<InodeId> unclaimed = new LinkedHashSet<>();
 
+        final Object holder;
         long floor;
+
+        Session(Object holder) {
+            this.holder = holder;
+        }
     }
 
     /** The last request of a session on an inode, with its answer. */
@@ -80,7 +87,13 @@ public final class LockTable {
         long quietAtNs;
     }
 
-    public LockTable(LockTableConfig config, LeaseTable leases) {
+    /**
+     * @param holders the key under which a session takes memory: the session itself, or what all
+     *     limited sessions of its certificate share
+     */
+    public LockTable(
+            LockTableConfig config, LeaseTable leases, Function<SessionId, Object> holders) {
+        this.holders = holders;
         this.leases = leases;
         this.config = config;
         var budget = new FairBudget(config.bytesMax());
@@ -88,7 +101,8 @@ public final class LockTable {
         this.waits =
                 new LockWaits(
                         (session, change) ->
-                                budget.takeAnyway(session, (long) change * RANGE_BYTES));
+                                budget.takeAnyway(
+                                        session(session).holder, (long) change * RANGE_BYTES));
     }
 
     /**
@@ -126,9 +140,10 @@ public final class LockTable {
             inodes.put(id, inode);
         }
         if (s.inodes.add(id)) {
-            memory.takeAnyway(session, INODE_BYTES);
+            memory.takeAnyway(s.holder, INODE_BYTES);
         }
         noteUser(inode, session, nowNs);
+        waits.steps.beginInput();
         LockAnswer answer = answer(session, id, inode, op, nowNs, out);
         inode.answered.put(session, new Answered(sequence, answer));
         return answer;
@@ -146,9 +161,13 @@ public final class LockTable {
                 };
         long bytes = (long) ranges * RANGE_BYTES + (firstUse ? INODE_BYTES : 0);
         boolean wish = op instanceof LockOp.Lock || (firstUse && !(op instanceof LockOp.Reclaim));
+        Object holder = session(session).holder;
+        boolean leavesRoom =
+                holder instanceof SessionId
+                        || memory.heldBy(holder) + bytes <= config.bytesMax() / 4 * 3;
         return wish
-                ? memory.hasRoom(session, bytes)
-                : bytes == 0 || memory.total() + bytes <= config.bytesMax() / 2 * 3;
+                ? memory.hasRoom(holder, bytes)
+                : bytes == 0 || (leavesRoom && memory.total() + bytes <= config.bytesMax() / 2 * 3);
     }
 
     private LockAnswer refuse(Session s, SessionId session, long sequence, InodeId id, LockOp op) {
@@ -221,7 +240,7 @@ public final class LockTable {
     }
 
     private Session session(SessionId id) {
-        return sessions.computeIfAbsent(id, _ -> new Session());
+        return sessions.computeIfAbsent(id, _ -> new Session(holders.apply(id)));
     }
 
     private LockAnswer lock(
@@ -314,7 +333,11 @@ public final class LockTable {
         boolean lost =
                 reclaim.delegated()
                         ? locks.concernsOthersThan(session) || !delegate(session, id)
-                        : reclaim.locks().stream().anyMatch(lock -> locks.conflict(lock) != null);
+                        : reclaim.locks().stream()
+                                .anyMatch(
+                                        lock ->
+                                                !waits.steps.areLeft()
+                                                        || locks.conflict(lock) != null);
         if (lost) {
             return LockAnswer.of(Status.LOST);
         }
@@ -403,6 +426,7 @@ public final class LockTable {
 
     /** The session has resumed. It loses what it has not reclaimed. */
     public void onResumed(SessionId session, long nowNs, LockEffects out) {
+        waits.steps.beginInput();
         Session s = session(session);
         for (InodeId id : s.unclaimed) {
             if (inodes.get(id) instanceof Inode inode) {
@@ -416,6 +440,7 @@ public final class LockTable {
 
     /** The lease table has ended the session. Its locks go to the waiting requests. */
     public void onSessionEnd(SessionId session, LockEffects out) {
+        waits.steps.beginInput();
         Session s = sessions.get(session);
         if (s == null) {
             return;
@@ -432,7 +457,7 @@ public final class LockTable {
                 waits.removeSession(id, session, out);
             }
         }
-        memory.giveBack(session, (long) s.inodes.size() * INODE_BYTES);
+        memory.giveBack(s.holder, (long) s.inodes.size() * INODE_BYTES);
         sessions.remove(session);
     }
 
@@ -463,7 +488,7 @@ public final class LockTable {
                     if (s != null) {
                         s.floor = Math.max(s.floor, last.sequence);
                         s.inodes.remove(id);
-                        memory.giveBack(session, INODE_BYTES);
+                        memory.giveBack(s.holder, INODE_BYTES);
                     }
                 });
         waits.drop(id);

@@ -38,6 +38,7 @@ final class LockWaits {
     private final Map<LockOwner, Set<Wait>> byOwner = new LinkedHashMap<>();
 
     private final ObjIntConsumer<SessionId> counts;
+    final LockSteps steps = new LockSteps();
     private long lastToken;
 
     /**
@@ -52,7 +53,7 @@ final class LockWaits {
     }
 
     InodeLocks locks(InodeId inode) {
-        return inodes.computeIfAbsent(inode, _ -> new InodeLocks(counts));
+        return inodes.computeIfAbsent(inode, _ -> new InodeLocks(counts, steps));
     }
 
     int waitCount() {
@@ -137,7 +138,10 @@ final class LockWaits {
         }
     }
 
-    /** Gives released locks to the waiting requests. */
+    /**
+     * Gives released locks to the waiting requests. If that takes too long, their sessions ask
+     * again, each at its own cost.
+     */
     void settle(InodeId inode, LockEffects out) {
         InodeLocks locks = locks(inode);
         InodeLocks.Granted granted;
@@ -147,17 +151,25 @@ final class LockWaits {
             wait.end(true, out);
             refuseNewCycles(inode, granted.lock(), out);
         }
+        if (!steps.areLeft()) {
+            List<Wait> dismissed = on(inode);
+            dismissed.forEach(this::leave);
+            dismissed.stream()
+                    .map(wait -> wait.owner.session())
+                    .distinct()
+                    .forEach(session -> out.askAgain(session, inode));
+        }
     }
 
-    /** Whether a wait for this lock would close a cycle. */
+    /** Whether a wait for this lock would close a cycle. As in Linux, the search has a limit. */
     boolean wouldDeadlock(InodeId inode, RangeLock wanted) {
-        if (wanted.owner().kind() != LockKind.POSIX || byOwner.isEmpty()) {
+        if (wanted.owner().kind() != LockKind.POSIX || byOwner.isEmpty() || !steps.areLeft()) {
             return false;
         }
         Set<LockOwner> seen = new LinkedHashSet<>();
         ArrayDeque<LockOwner> open = new ArrayDeque<>();
         locks(inode).forEachBlocker(wanted, open::add);
-        while (!open.isEmpty()) {
+        while (!open.isEmpty() && steps.areLeft()) {
             LockOwner owner = open.removeFirst();
             if (owner.equals(wanted.owner())) {
                 return true;
@@ -166,7 +178,7 @@ final class LockWaits {
                 for (Wait wait : byOwner.getOrDefault(owner, new LinkedHashSet<>())) {
                     InodeLocks locks = locks(wait.inode);
                     RangeLock awaited = locks.waitFor(wait.token);
-                    if (awaited != null) {
+                    if (awaited != null && steps.areLeft()) {
                         locks.forEachBlocker(awaited, open::add);
                     }
                 }
@@ -186,6 +198,7 @@ final class LockWaits {
         InodeLocks locks = locks(inode);
         List<Wait> refused = new ArrayList<>();
         for (Map.Entry<Long, RangeLock> entry : List.copyOf(locks.waits().entrySet())) {
+            steps.take();
             if (entry.getValue().conflicts(got) && wouldDeadlock(inode, entry.getValue())) {
                 Wait wait = byToken(entry.getKey());
                 leave(wait);
@@ -198,11 +211,15 @@ final class LockWaits {
     /** The locks that this session waits for. */
     List<LockTable.Blocker> blockers(SessionId waiting) {
         var blockers = new ArrayList<LockTable.Blocker>();
+        steps.beginInput();
         for (Wait wait : waits.values()) {
+            if (!wait.owner.session().equals(waiting) || !steps.areLeft()) {
+                continue;
+            }
             InodeLocks locks = locks(wait.inode);
             RangeLock wanted = locks.waitFor(wait.token);
             RangeLock held = wanted == null ? null : locks.conflict(wanted);
-            if (held != null && wait.owner.session().equals(waiting)) {
+            if (held != null) {
                 blockers.add(
                         new LockTable.Blocker(wait.inode, held.owner().session(), held.process()));
             }

@@ -12,8 +12,8 @@ import org.keelfs.wire.proto.MetadataProto.MountStatus;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 
 /**
- * Suspended sessions, stuck recalls and conflicts, in words. None of them makes the cluster
- * unhealthy.
+ * Suspended sessions, stuck recalls, conflicts and throttled holders, in words. None of them makes
+ * the cluster unhealthy.
  */
 public final class SessionReport {
     /** Longer than the wait for a silent mount. */
@@ -37,12 +37,6 @@ public final class SessionReport {
                 lines.add(
                         "%s is suspended, and resumes when its host returns; if it never will: keelfs session evict %d"
                                 .formatted(name(mount), mount.getSession()));
-            } else if (mount.getRecallMs() >= STUCK_MS) {
-                lines.add(
-                        "%s has not returned a recalled lease for %s, and other mounts wait"
-                                .formatted(
-                                        name(mount),
-                                        Units.time(Duration.ofMillis(mount.getRecallMs()))));
             }
         }
         if (status.getFormat() == 0) {
@@ -52,12 +46,43 @@ public final class SessionReport {
         return lines;
     }
 
-    /** One alert for each mount with recent conflicts. */
+    /**
+     * One alert for each mount with recent conflicts, each stuck recall, and each throttled holder.
+     */
     public static List<Concern> alerts(StatusReply status) {
-        return status.getMountsList().stream()
-                .filter(mount -> mount.getConflicts().getCount() > 0)
-                .map(SessionReport::conflicts)
-                .toList();
+        var alerts = new ArrayList<Concern>();
+        for (MountStatus mount : status.getMountsList()) {
+            if (mount.getConflicts().getCount() > 0) {
+                alerts.add(conflicts(mount));
+            }
+            if (!mount.getSuspended() && mount.getRecallMs() >= STUCK_MS) {
+                alerts.add(stuck(mount));
+            }
+        }
+        for (var each : status.getThrottledList()) {
+            String text =
+                    "%s is throttled: it is above its budget for %s"
+                            .formatted(each.getHolder(), each.getResource());
+            alerts.add(
+                    new Concern(
+                            "throttled:" + each.getHolder() + ":" + each.getResource(),
+                            text,
+                            Duration.ofMinutes(2)));
+        }
+        return alerts;
+    }
+
+    /** A mount chooses the name of its host, but not that in its certificate. */
+    private static Concern stuck(MountStatus mount) {
+        String text =
+                "%s has not returned a recalled lease for %s, and other mounts wait%s"
+                        .formatted(
+                                name(mount),
+                                Units.time(Duration.ofMillis(mount.getRecallMs())),
+                                mount.getCertificate().isEmpty()
+                                        ? ""
+                                        : "; its certificate is " + mount.getCertificate());
+        return new Concern("recall:" + mount.getSession(), text, Duration.ZERO);
     }
 
     private static Concern conflicts(MountStatus mount) {

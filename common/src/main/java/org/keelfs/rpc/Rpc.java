@@ -38,7 +38,13 @@ public record Rpc<Q extends Message, R extends Message>(
          */
         WAITS_FOR_NODES,
         /** The reply describes the nodes. So the call waits briefly for them after a start. */
-        REPORTS_ON_NODES
+        REPORTS_ON_NODES,
+
+        /**
+         * Most of the work comes after the first task. So a caller with a budget has one such call
+         * at a time.
+         */
+        ONE_AT_A_TIME
     }
 
     /** Whether the server treats the call in this way. */

@@ -1,5 +1,6 @@
 package org.keelfs.rpc;
 
+import static org.keelfs.rpc.Rpc.Trait.ONE_AT_A_TIME;
 import static org.keelfs.rpc.Rpc.Trait.REPORTS_ON_NODES;
 import static org.keelfs.rpc.Rpc.Trait.ROUTINE;
 import static org.keelfs.rpc.Rpc.Trait.WAITS_FOR_NODES;
@@ -344,7 +345,8 @@ public final class Rpcs {
             add(
                     RpcMethod.RENEW_CERTIFICATE,
                     RenewCertificateRequest.class,
-                    RenewCertificateReply.class);
+                    RenewCertificateReply.class,
+                    ONE_AT_A_TIME);
 
     /** Admin to metadata server. */
     public static final Rpc<CertificatesRequest, CertificatesReply> CERTIFICATES =
@@ -418,6 +420,7 @@ public final class Rpcs {
                     RpcMethod.CHANGE_KEYS,
                     ChangeKeysRequest.class,
                     ChangeKeysReply.class,
+                    ONE_AT_A_TIME,
                     WAITS_FOR_NODES);
 
     /** Client to metadata server. */
@@ -479,6 +482,7 @@ public final class Rpcs {
                     RpcMethod.LIST_SNAPSHOTS,
                     ListSnapshotsRequest.class,
                     ListSnapshotsReply.class,
+                    ONE_AT_A_TIME,
                     ROUTINE);
 
     /** Metadata server to client, on the client's connection. */
@@ -491,7 +495,7 @@ public final class Rpcs {
 
     /** Client to metadata server. */
     public static final Rpc<DiffRequest, DiffReply> DIFF =
-            add(RpcMethod.DIFF, DiffRequest.class, DiffReply.class);
+            add(RpcMethod.DIFF, DiffRequest.class, DiffReply.class, ONE_AT_A_TIME);
 
     /** Client to metadata server. */
     public static final Rpc<WatchRequest, WatchReply> WATCH =

@@ -161,6 +161,9 @@ public final class MessageLimits {
     /** Leases and locks of one answer to EXPLAIN. */
     public static final int BLOCKERS_MAX = 256;
 
+    /** Throttled holders of one answer to STATUS. */
+    public static final int THROTTLED_MAX = 64;
+
     /** Bytes of a packed diagnosis. A thousand threads and a long log have 300 kB. */
     public static final int DIAGNOSIS_BYTES_MAX = 3 << 20;
 

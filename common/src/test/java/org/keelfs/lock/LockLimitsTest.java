@@ -21,7 +21,8 @@ final class LockLimitsTest {
     private static final long SECOND = 1_000_000_000L;
 
     private final LeaseTable leases = new LeaseTable(LockTableTest.TIMES, 0, () -> 0);
-    private final LockTable table = new LockTable(LockTableConfig.forHeap(1 << 20), leases);
+    private final LockTable table =
+            new LockTable(LockTableConfig.forHeap(1 << 20), leases, id -> id);
     private final LockTableTest.Recorder out = new LockTableTest.Recorder();
     private long sequence;
 

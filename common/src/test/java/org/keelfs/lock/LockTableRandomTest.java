@@ -55,7 +55,7 @@ final class LockTableRandomTest {
         private final Random random;
         private final LeaseTable leases = new LeaseTable(LockTableTest.TIMES, 0, () -> 0);
         private final LockTable table =
-                new LockTable(new LockTableConfig(50 * MS, 1000, 2, 1 << 30), leases);
+                new LockTable(new LockTableConfig(50 * MS, 1000, 2, 1 << 30), leases, id -> id);
 
         /** For each inode, owner and byte: 0 nothing, 1 read, 2 write. */
         private final int[][][] model = new int[INODES][OWNERS][BYTES];

@@ -43,7 +43,8 @@ final class LockTableTest {
                     1_000_000);
 
     private final LeaseTable leases = new LeaseTable(TIMES, 0, () -> 0);
-    private final LockTable table = new LockTable(LockTableConfig.forHeap(160 << 20), leases);
+    private final LockTable table =
+            new LockTable(LockTableConfig.forHeap(160 << 20), leases, id -> id);
     private final Recorder out = new Recorder();
     private long now = SECOND;
     private long sequence;

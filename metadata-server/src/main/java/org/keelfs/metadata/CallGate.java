@@ -6,6 +6,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.FairBudget;
 import org.keelfs.replication.CallQueue;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcHandler;
@@ -23,6 +24,8 @@ final class CallGate implements RpcHandler {
 
     @GuardedBy("this")
     private final CallQueue<RpcRequest> queue = new CallQueue<>();
+
+    private final FairBudget shares = new FairBudget(CallQueue.CALLS_MAX);
 
     private final ScheduledExecutorService thread;
     private final LongFunction<@Nullable RpcHandler> route;
@@ -42,7 +45,7 @@ final class CallGate implements RpcHandler {
             long nowNs = System.nanoTime();
             boolean first = queue.isEmpty();
             handler = first ? route.apply(nowNs) : null;
-            if (handler == null && !queue.offer(rpc, nowNs)) {
+            if (handler == null && !(shares.take(rpc.callerName(), 1) && queue.offer(rpc, nowNs))) {
                 throw new RpcException(RpcStatus.BUSY, "too many calls wait for a slow commit");
             }
             if (handler == null && first) {
@@ -81,6 +84,7 @@ final class CallGate implements RpcHandler {
             pass(first.call(), handler);
             synchronized (this) {
                 queue.remove();
+                shares.giveBack(first.call().callerName(), 1);
                 more = !queue.isEmpty();
             }
         }

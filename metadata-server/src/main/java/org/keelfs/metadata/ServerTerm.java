@@ -106,7 +106,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         this.onFatal = parts.onFatal();
         this.group = group;
         this.authority = parts.authority();
-        this.sessions = new Sessions(config.sessionsMax());
+        this.sessions = new Sessions(config.sessionsMax(), Clock.SYSTEM);
         try {
             opened(timer::shutdownNow);
             CapabilityKeys keys = CapabilitySecret.loadOrCreate(log);
@@ -229,7 +229,10 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
                         config.capabilityMs(),
                         config.healAfterMs(),
                         (long) config.healRateMibPerSecond() << 20);
-        ExecutorService readers = ServerMonitoring.threads("keelfs-reader-");
+        // A long scan would keep the carrier of a virtual thread from seals and logins.
+        ExecutorService readers =
+                Executors.newCachedThreadPool(
+                        Thread.ofPlatform().daemon().name("keelfs-reader-", 0).factory());
         opened(readers::shutdownNow);
         var around =
                 new TermServices.Environment(

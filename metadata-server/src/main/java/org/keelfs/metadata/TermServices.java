@@ -186,7 +186,7 @@ public final class TermServices {
         var census = new ReplicaCensus(context, nodes, around.census());
 
         table = new LeaseTable(settings.leases(), incarnation << GENERATION_SHIFT, epochs::last);
-        var lockTable = new LockTable(settings.locks(), table);
+        var lockTable = new LockTable(settings.locks(), table, sessions::holderOf);
         var locks = new LockDriver(lockTable, sessions, clock);
         var removals = new RemovalDriver(log, executor);
         var missedWrites = new MissedWriteTracker(log, clock, table, lockTable, nodes, this::store);
@@ -200,7 +200,7 @@ public final class TermServices {
         healer = new Healer(context, nodes, census, links, layouts, issuer, epochs, healAfterMs);
         var packing = new Packing(context, epochs, nodes, table, issuer);
         garbage = garbage(fencer, packing);
-        var gate = new SessionGate(log, leases, audit);
+        var gate = new SessionGate(log, leases, audit, sessions);
         submits = new SubmitService(context, gate, leases, epochs, fencer, ends, disk, incarnation);
         recoverSessions();
         addFormatSwitch(around.group());
@@ -221,7 +221,7 @@ public final class TermServices {
                         log, gate, opens, reads, submits, layouts, locks, resumes, admin::statfs);
         Runnable leaseTick = () -> leases.tick(around.group().callDelayNs());
         add(mounts::addTo, leaseTick, locks::tick, layouts::tick, removals::tick);
-        add(admin::addTo, census::tick, healer::tick);
+        add(admin::addTo, census::tick, healer::tick, sessions.budgets()::tick);
         add(new QuotaService(context, gate, opens, sessions)::addTo);
         add(new QuotaLists(log, around.readers())::addTo);
         add(new PackService(gate, opens, packing)::addTo, packing::tick);
@@ -230,7 +230,7 @@ public final class TermServices {
         add(volumes::addTo, volumes::tick);
         addSnapshots(layouts, fencer, audit, around.readers());
         NodeArrival arrival = addNodes(census, missedWrites);
-        handler = new MetadataService(executor, routes, leases, marks, arrival);
+        handler = new MetadataService(executor, routes, leases, marks, arrival, sessions);
     }
 
     /** Adds the calls and the periodic work of one feature, before the first call arrives. */
@@ -285,7 +285,16 @@ public final class TermServices {
         var arrival = new NodeArrival(nodes, context.clock());
         var probes = new NodeProbes(context.executor(), context.clock(), nodes, links);
         add(
-                new NodeService(context, nodes, garbage, epochs, issuer, healer, marks)::addTo,
+                new NodeService(
+                                context,
+                                nodes,
+                                garbage,
+                                epochs,
+                                issuer,
+                                healer,
+                                marks,
+                                sessions.budgets())
+                        ::addTo,
                 missedWrites::record,
                 arrival::tick);
         add(new NodeAdminService(context, nodes, census, probes, healer)::addTo, probes::tick);

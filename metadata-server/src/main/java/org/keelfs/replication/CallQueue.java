@@ -10,7 +10,7 @@ import java.util.ArrayDeque;
  */
 public final class CallQueue<C> {
     /** Several calls for each of the most sessions. The transport limits their bytes. */
-    private static final int CALLS_MAX = 16_384;
+    public static final int CALLS_MAX = 16_384;
 
     /** A call with the time for {@link Proposer#mayServe}. */
     public record QueuedCall<C>(C call, long arrivedNs) {}

@@ -69,9 +69,6 @@ import org.slf4j.LoggerFactory;
 public final class RunningNode implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(RunningNode.class);
 
-    /** Frames that wait for a reader thread. Above this limit reads are answered BUSY. */
-    private static final int WAITING_READS_MAX = 1_024;
-
     /** Copies that wait for their turn. Their clients ask again every few seconds. */
     private static final int WAITING_COPIES_MAX = 256;
 
@@ -126,7 +123,11 @@ public final class RunningNode implements AutoCloseable {
             var store = openStore(config, files, index, pool, onFatal);
             open.push(store);
             int cores = Runtime.getRuntime().availableProcessors();
-            var readers = worker("store-reader", config.readThreadsFor(cores), WAITING_READS_MAX);
+            var readers =
+                    worker(
+                            "store-reader",
+                            config.readThreadsFor(cores),
+                            SectorService.WAITING_READS_MAX);
             var verifier = new CapabilityVerifier();
             var clock = new ServerClock(Clock.SYSTEM);
             var copying = worker("chunk-copier", 1, WAITING_COPIES_MAX);
@@ -170,7 +171,13 @@ public final class RunningNode implements AutoCloseable {
                             store,
                             index,
                             files.calls(),
-                            heartbeat -> describe(heartbeat, store, index, scrubber, files));
+                            heartbeat ->
+                                    describe(
+                                            heartbeat.setThrottled(sectors.takeThrottled()),
+                                            store,
+                                            index,
+                                            scrubber,
+                                            files));
             var peers = new PeerChecks(verifier, clock, transport::revoke);
             open.push(new MetadataLink(server, reports, peers, sectors, drops, onFatal));
         } catch (IOException | RuntimeException e) {

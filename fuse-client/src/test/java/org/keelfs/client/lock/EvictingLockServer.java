@@ -53,7 +53,8 @@ final class EvictingLockServer implements RpcCaller, LockEffects, LeaseEffects {
                             1_000_000),
                     0,
                     () -> 0);
-    private final LockTable table = new LockTable(LockTableConfig.forHeap(160 << 20), leases);
+    private final LockTable table =
+            new LockTable(LockTableConfig.forHeap(160 << 20), leases, id -> id);
     private final List<LockNoticeRequest> notices = new ArrayList<>();
     private final int termMs;
     private long session;

@@ -136,6 +136,7 @@ public final class ClusterStatus {
         reply.addAllOperations(
                 MountActivity.together(sessions.all().stream().map(Session::activity).toList()));
         reply.addAllFullQuotas(log.read(QuotaLists::nearlyFull));
+        reply.addAllThrottled(sessions.budgets().throttled());
         addMounts(reply, now);
         return reply.build();
     }
@@ -261,6 +262,7 @@ public final class ClusterStatus {
                 .setSuspended(leases.isSuspended(session.id()))
                 .setRecallMs(leases.recalledNs(session.id(), nowNs) / 1_000_000)
                 .setVolume(volume == null ? "" : volume.name())
+                .setCertificate(peer == null ? "" : peer.commonName())
                 .setAddress(peer == null ? "" : String.valueOf(peer.address()))
                 .setSilentMs(leases.silentNs(session.id(), nowNs) / 1_000_000)
                 .build();

@@ -3,10 +3,12 @@ package org.keelfs.metadata.join;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.Map;
 import org.keelfs.base.BoundedMap;
+import org.keelfs.base.TokenBuckets;
 
 /**
  * Slows down the guessing of passwords. A delay holds for one name and one address, so a stranger
- * cannot lock a user out from elsewhere. Known and unknown names are treated alike. Thread-safe.
+ * cannot lock a user out from elsewhere. An address also has a limit over all names. Known and
+ * unknown names are treated alike. Thread-safe.
  */
 final class GuessDelays {
     /** Typing errors cost nothing. */
@@ -19,6 +21,17 @@ final class GuessDelays {
 
     /** About 5 MB. So many other attempts make the server forget a delay. */
     private static final int ENTRIES_MAX = 20_000;
+
+    /**
+     * The users of an office may share one address. Beyond this burst it gets ten wrong passwords a
+     * minute.
+     */
+    private static final int ADDRESS_BURST = 100;
+
+    private static final long ADDRESS_DELAY_MS = 6_000;
+
+    private final TokenBuckets addresses =
+            new TokenBuckets(ADDRESS_DELAY_MS * 1_000_000, ADDRESS_BURST);
 
     private record Attempts(int count, long nextMs) {}
 
@@ -37,6 +50,9 @@ final class GuessDelays {
         if (last.nextMs > nowMs) {
             return last.nextMs - nowMs;
         }
+        if (!addresses.hasTokens(keyOf("", address), nowMs * 1_000_000)) {
+            return ADDRESS_DELAY_MS;
+        }
         int count = Math.min(last.count + 1, FREE_ATTEMPTS + DOUBLINGS_MAX);
         long delayMs = count < FREE_ATTEMPTS ? 0 : FIRST_DELAY_MS << (count - FREE_ATTEMPTS);
         attempts.put(key, new Attempts(count, nowMs + delayMs));
@@ -45,6 +61,10 @@ final class GuessDelays {
 
     synchronized void onRight(String user, String address) {
         attempts.remove(keyOf(user, address));
+    }
+
+    void onWrong(String address, long nowMs) {
+        addresses.take(keyOf("", address), 1, nowMs * 1_000_000);
     }
 
     /** One host has a whole /64 of IPv6: the first four groups of an address. */

@@ -102,6 +102,7 @@ public final class LoginService {
                 isProofOf(request.getProof(), stored)
                         || (repeated && isProofOf(login.getNewProof(), stored));
         if (row == null || !right || (row.tokenUntilMs() != 0 && row.tokenUntilMs() <= nowMs())) {
+            delays.onWrong(from, clock.nanoTime() / 1_000_000);
             throw new FsException(
                     Errno.EACCES,
                     "wrong password, unknown user, or a token that is used or too old");

@@ -287,6 +287,9 @@ public final class LeaseDriver implements LeaseEffects {
         onRecord.forEach(row -> termsNs.put(row.id(), row.leaseTermMs() * 1_000_000L));
         table.onRestart(termsNs, clock.nanoTime());
         for (SessionRow row : onRecord) {
+            if (row.rights().isLimited()) {
+                table.limitReclaim(row.id());
+            }
             if (row.suspension().allowed()) {
                 table.allowSuspension(row.id(), row.suspension().epoch());
             }

@@ -36,6 +36,9 @@ public record MissedWriteTracker(
         Consumer<NodeRow> store) {
     private static final int LIMIT = NodeTable.MISSED_CHUNKS_MAX;
 
+    /** Sessions of one connection whose files are read. A mount has one. */
+    private static final int SESSIONS_MAX = 4;
+
     /** Records in the rows of the nodes which comparisons are due, for the next leader. */
     public void record() {
         for (NodeTable.Node node : nodes.all()) {
@@ -83,8 +86,16 @@ public record MissedWriteTracker(
         nodes.all().forEach(node -> nodes.onMissed(node.row().id(), new ChunkId(0), nowNs));
     }
 
-    /** The session has lost its connection, or is being evicted. It still has its leases. */
-    public void onSilent(SessionId session) {
+    /** These sessions have lost their connection. They still have their leases. */
+    public void onSilent(List<SessionId> sessions) {
+        if (sessions.size() > SESSIONS_MAX) {
+            compareAll(clock.nanoTime());
+        } else {
+            sessions.forEach(this::onSilent);
+        }
+    }
+
+    private void onSilent(SessionId session) {
         List<InodeId> files = new ArrayList<>(leases.writable(session, LIMIT));
         files.addAll(log.read(tables -> sharedDevices(tables, session)));
         List<ChunkRow> rows = log.read(tables -> chunksOf(tables, files));

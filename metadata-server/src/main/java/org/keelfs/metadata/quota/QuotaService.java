@@ -68,7 +68,11 @@ public record QuotaService(
         // A reader adds nothing, and must not hold up the writers.
         boolean granted =
                 session.rights().role() == VolumeRole.READER
-                        || turns.onRequest(session.volume(), request, context.clock().nanoTime());
+                        || turns.onRequest(
+                                session.volume(),
+                                session.subject(),
+                                request,
+                                context.clock().nanoTime());
         rpc.reply(QuotaTurnReply.newBuilder().setGranted(granted).build());
     }
 

@@ -1,11 +1,18 @@
 package org.keelfs.metadata.service;
 
+import com.google.protobuf.MessageLite;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import org.keelfs.base.FsException;
+import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.log.CallAnswers;
 import org.keelfs.metadata.nodes.NodeArrival;
 import org.keelfs.metadata.restore.LogMarks;
+import org.keelfs.metadata.session.Sessions;
+import org.keelfs.rpc.ForwardingRequest;
 import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcHandler;
@@ -24,13 +31,22 @@ public final class MetadataService implements RpcHandler {
     private final LeaseDriver leases;
     private final LogMarks marks;
     private final NodeArrival arrival;
+    private final Sessions sessions;
+
+    /**
+     * The unanswered call of each caller and method, for {@link Rpc.Trait#ONE_AT_A_TIME}. Any
+     * thread.
+     */
+    private final Map<List<?>, RpcRequest> running = new ConcurrentHashMap<>();
 
     public MetadataService(
             Executor executor,
             RpcRoutes routes,
             LeaseDriver leases,
             LogMarks marks,
-            NodeArrival arrival) {
+            NodeArrival arrival,
+            Sessions sessions) {
+        this.sessions = sessions;
         this.executor = executor;
         this.routes = routes;
         this.leases = leases;
@@ -39,7 +55,11 @@ public final class MetadataService implements RpcHandler {
     }
 
     @Override
-    public void onRequest(RpcRequest rpc) {
+    public void onRequest(RpcRequest received) {
+        RpcRequest rpc =
+                Rpcs.of(received.method()).has(Rpc.Trait.ONE_AT_A_TIME)
+                        ? new SingleCall(received)
+                        : received;
         Runnable handling = routes.decoded(rpc);
         executor.execute(
                 () -> {
@@ -50,11 +70,44 @@ public final class MetadataService implements RpcHandler {
                                 RpcStatus.BUSY,
                                 "the metadata server has started, and waits for the storage nodes");
                     } else if (needsNodes || type.has(Rpc.Trait.REPORTS_ON_NODES)) {
-                        arrival.after(() -> handle(rpc, handling));
+                        arrival.after(() -> admit(rpc, handling));
                     } else {
-                        handle(rpc, handling);
+                        admit(rpc, handling);
                     }
                 });
+    }
+
+    private void admit(RpcRequest rpc, Runnable handling) {
+        if (sessions.isTrusted(rpc)) {
+            handle(rpc, handling);
+        } else if (rpc instanceof SingleCall single
+                && running.putIfAbsent(single.key(), single) != null) {
+            rpc.fail(RpcStatus.BUSY, "another " + rpc.method() + " of this certificate runs");
+        } else {
+            sessions.budgets().run(rpc.callerName(), () -> handle(rpc, handling));
+        }
+    }
+
+    private final class SingleCall extends ForwardingRequest {
+        SingleCall(RpcRequest rpc) {
+            super(rpc);
+        }
+
+        List<?> key() {
+            return List.of(callerName(), method());
+        }
+
+        @Override
+        public void reply(MessageLite body, List<PayloadBuffer> payload) {
+            running.remove(key(), this);
+            super.reply(body, payload);
+        }
+
+        @Override
+        public void fail(RpcStatus status, String message) {
+            running.remove(key(), this);
+            super.fail(status, message);
+        }
     }
 
     private void handle(RpcRequest rpc, Runnable handling) {

@@ -24,6 +24,7 @@ import org.keelfs.metadata.nodes.NodeNames;
 import org.keelfs.metadata.nodes.NodeReport;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.restore.LogMarks;
+import org.keelfs.metadata.session.CallBudgets;
 import org.keelfs.metadata.transaction.PutNodeTransaction;
 import org.keelfs.metrics.Latencies;
 import org.keelfs.model.ChunkId;
@@ -65,6 +66,7 @@ public final class NodeService {
     private final CapabilityIssuer issuer;
     private final Healer healer;
     private final LogMarks marks;
+    private final CallBudgets budgets;
 
     public NodeService(
             ServiceContext context,
@@ -73,7 +75,9 @@ public final class NodeService {
             Epochs epochs,
             CapabilityIssuer issuer,
             Healer healer,
-            LogMarks marks) {
+            LogMarks marks,
+            CallBudgets budgets) {
+        this.budgets = budgets;
         this.log = context.log();
         this.executor = context.executor();
         this.clock = context.clock();
@@ -225,6 +229,9 @@ public final class NodeService {
         }
         unreadable.forEach(chunk -> healer.repairSectors(id, chunk));
         watch(id, rpc.peer());
+        if (!request.getThrottled().isEmpty()) {
+            budgets.onThrottled(request.getThrottled(), "time of " + row.name());
+        }
         if (request.getLogEnd() > row.logEnd()) {
             var longer = known.row().withLogEnd(request.getLogEnd());
             nodes.update(longer);

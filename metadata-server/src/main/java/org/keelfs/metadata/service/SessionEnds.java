@@ -26,6 +26,7 @@ import org.keelfs.metadata.transaction.SuspendTransaction;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Leasable;
 import org.keelfs.model.SessionId;
+import org.keelfs.model.VolumeRole;
 import org.keelfs.namespace.Evicted;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcPeer;
@@ -84,13 +85,17 @@ public final class SessionEnds implements LeaseDriver.Port {
     }
 
     /** A mount reports the writes that nodes have missed, with a renewal or at its end. */
-    CompletableFuture<Long> onMissedWrites(MountReport report) {
-        return missedWrites.onReport(report);
+    CompletableFuture<Long> onMissedWrites(Session session, MountReport report) {
+        return missedWrites.onReport(
+                session.rights().role() == VolumeRole.READER
+                        ? MountReport.getDefaultInstance()
+                        : report);
     }
 
     /** This connection has ended. Its mounts may be dead. */
     void onClosed(RpcPeer peer) {
-        sessions.detach(peer).forEach(missedWrites::onSilent);
+        sessions.budgets()
+                .runNow(peer.commonName(), () -> missedWrites.onSilent(sessions.detach(peer)));
     }
 
     /** Whether a session was ever evicted that may still write. */

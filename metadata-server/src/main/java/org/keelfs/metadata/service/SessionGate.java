@@ -18,6 +18,8 @@ import org.keelfs.lease.LeaseMode;
 import org.keelfs.metadata.audit.AuditSink;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.session.CallBudgets;
+import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
@@ -30,6 +32,7 @@ import org.keelfs.schema.SessionRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesRequest;
 import org.keelfs.wire.proto.MetadataProto.ReclaimedLease;
+import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 
 /**
  * Checks the calls of sessions against their rights (DESIGN, "Rights"), and tells the audit log of
@@ -39,8 +42,12 @@ public final class SessionGate {
     private final MetadataLog log;
     private final LeaseDriver leases;
     private final AuditSink audit;
+    private final CallBudgets budgets;
+    private final SessionRows rows;
 
-    public SessionGate(MetadataLog log, LeaseDriver leases, AuditSink audit) {
+    public SessionGate(MetadataLog log, LeaseDriver leases, AuditSink audit, Sessions sessions) {
+        this.budgets = sessions.budgets();
+        this.rows = new SessionRows(sessions);
         this.log = log;
         this.leases = leases;
         this.audit = audit;
@@ -133,6 +140,34 @@ public final class SessionGate {
                 log.read(
                         tables -> {
                             QuotaBound.screen(tables, session.volume(), commands);
+                            return commands;
+                        });
+    }
+
+    CallBudgets budgets() {
+        return budgets;
+    }
+
+    /**
+     * Checks the budgets for the batch of a limited session, just before it is applied. Throws
+     * BUSY.
+     */
+    void admit(String holder, SubmitRequest request, List<IssuedCommand> commands) {
+        var _ =
+                log.read(
+                        tables -> {
+                            if (tables.session(new SessionId(request.getSession()))
+                                    instanceof SessionRow row) {
+                                rows.admit(tables, row, holder, request, commands);
+                                if (request.getCommandsList().stream()
+                                        .anyMatch(
+                                                c ->
+                                                        c.getCreate().getInode()
+                                                                >= row.pool().end())) {
+                                    budgets.requireInodeRanges(holder);
+                                    budgets.onInodeRanges(holder, 1);
+                                }
+                            }
                             return commands;
                         });
     }

@@ -128,13 +128,17 @@ public final class SessionService {
                             .build());
             return;
         }
-        if (volume == null || rightsOf(rpc, volume) == null) {
+        if (volume == null || !(rightsOf(rpc, volume) instanceof SessionRights rights)) {
             rpc.reply(
                     OpenSessionReply.newBuilder()
                             .setErrno(org.keelfs.base.Errno.ENOENT.number())
                             .setMessage("there is no volume '" + request.getVolume() + "'")
                             .build());
             return;
+        }
+        if (rights.isLimited()) {
+            sessions.budgets().requireInodeRanges(rpc.callerName());
+            sessions.budgets().onInodeRanges(rpc.callerName(), 2);
         }
         List<Session> before =
                 request.getReplacesPredecessor()
@@ -390,7 +394,7 @@ public final class SessionService {
 
     void renew(RpcRequest rpc, RenewRequest request) {
         Session session = renewed(rpc, request);
-        var recorded = ends.onMissedWrites(request.getReport());
+        var recorded = ends.onMissedWrites(session, request.getReport());
         if (request.hasReport()) {
             session.activity().onReport(request.getReport(), System.nanoTime(), serverTimeMs());
             notePackRun(rpc, session, request.getReport());
@@ -435,8 +439,11 @@ public final class SessionService {
     }
 
     void close(RpcRequest rpc, CloseSessionRequest request) {
-        notePackRun(rpc, requireOpen(rpc, request.getSession()), request.getReport());
-        var _ = ends.onMissedWrites(request.getReport()); // The session's end is synced behind it.
+        Session session = requireOpen(rpc, request.getSession());
+        notePackRun(rpc, session, request.getReport());
+        var _ =
+                ends.onMissedWrites(
+                        session, request.getReport()); // The session's end is synced behind it.
         SessionId id = new SessionId(request.getSession());
         CallAnswers.send(
                 rpc,

@@ -35,10 +35,14 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 import org.keelfs.model.SessionRights;
 import org.keelfs.model.VolumeRole;
+import org.keelfs.namespace.Acl;
 import org.keelfs.namespace.CommandQueue;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.NamespaceReads;
+import org.keelfs.namespace.RemoveXattrCommand;
+import org.keelfs.namespace.SetAttributesCommand;
+import org.keelfs.namespace.SetXattrCommand;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
@@ -159,7 +163,8 @@ public final class SubmitService {
         // An empty batch would share its sequence number with the next batch.
         if (request.getCommandsCount() == 0
                 || request.getCommandsCount() > CommandQueue.BATCH_COMMANDS_MAX
-                || request.getFirstSequence() < 1) {
+                || request.getFirstSequence() < 1
+                || request.getFirstSequence() > Long.MAX_VALUE / 2) {
             rpc.fail(RpcStatus.REFUSED, "bad batch");
             return;
         }
@@ -206,6 +211,27 @@ public final class SubmitService {
         }
     }
 
+    /** One returned lease can free a thousand batches. */
+    private void withinBudget(Batch batch, Runnable step) {
+        String holder = batch.rpc.callerName();
+        if (!batch.session.rights().isLimited()) {
+            guarded(batch, step);
+        } else if (gate.budgets().hasTime(holder)) {
+            gate.budgets().runNow(holder, () -> guarded(batch, step));
+        } else {
+            beginAgain(batch);
+        }
+    }
+
+    /**
+     * Lets others have the inodes and the executor. The batch goes on like a repeated one: applied
+     * commands get their recorded answers.
+     */
+    private void beginAgain(Batch batch) {
+        release(batch);
+        gate.budgets().run(batch.rpc.callerName(), () -> guarded(batch, () -> clear(batch)));
+    }
+
     /** Runs the step when all records so far are durable, or the log has failed. */
     private void whenDurable(Runnable step) {
         var _ = log.syncRead().whenCompleteAsync((_, _) -> step.run(), executor);
@@ -231,7 +257,7 @@ public final class SubmitService {
                     @Override
                     public void granted(long token, List<LeaseState> states) {
                         batch.token = token;
-                        guarded(batch, () -> onClear(batch, position));
+                        withinBudget(batch, () -> onClear(batch, position));
                     }
 
                     @Override
@@ -297,8 +323,7 @@ public final class SubmitService {
             clear(batch);
             return;
         }
-        List<ChunkChange> exposed =
-                ends.isAnyEvicted() ? log.read(tables -> exposedChunks(tables, batch)) : List.of();
+        List<ChunkChange> exposed = log.read(tables -> exposedChunks(tables, batch));
         if (exposed.isEmpty()) {
             apply(batch);
         } else {
@@ -308,7 +333,7 @@ public final class SubmitService {
 
     /**
      * Step 2: find the chunks that a living file would lose although an evicted session could still
-     * write them (rule R11).
+     * write them (rule R11), and those of a shared device whose rights change.
      *
      * <p>Not those of a file that loses its last name: no program can open that file again. The
      * garbage collector fences them before any node drops them.
@@ -319,8 +344,10 @@ public final class SubmitService {
             Command command = batch.request.getCommands(i);
             var set = command.getSetAttributes();
             boolean drops = command.hasClone() || (set.hasSize() && !set.getDecided());
-            if (drops && batch.commands.get(i).refusal() == null) {
-                batch.commands.get(i).command().forEachTouched(tables, losing::add);
+            IssuedCommand issued = batch.commands.get(i);
+            if (issued.refusal() == null
+                    && ((drops && ends.isAnyEvicted()) || changesRightsOfDevice(tables, issued))) {
+                issued.command().forEachTouched(tables, losing::add);
             }
         }
         List<ChunkChange> exposed = new ArrayList<>();
@@ -335,6 +362,28 @@ public final class SubmitService {
         return exposed;
     }
 
+    /** The writers of a shared device have no lease that the change would recall. */
+    private static boolean changesRightsOfDevice(Tables tables, IssuedCommand issued) {
+        InodeId inode =
+                switch (issued.command()) {
+                    case SetAttributesCommand c
+                            when c.mode() != null
+                                    || c.uid() != null
+                                    || c.gid() != null
+                                    || c.flags() != null ->
+                            c.inode();
+                    case SetXattrCommand c when c.name().equals(Acl.ACCESS) -> c.inode();
+                    case RemoveXattrCommand c when c.name().equals(Acl.ACCESS) -> c.inode();
+                    default -> null;
+                };
+        // A command that will be refused must not disturb the device's hosts.
+        return inode != null
+                && tables.inode(inode) instanceof InodeRow row
+                && row.attributes().isSharedDevice()
+                && (issued.caller().uid() == row.attributes().uid()
+                        || issued.caller().capabilities() != 0);
+    }
+
     private void fence(Batch batch, List<ChunkChange> exposed) {
         var _ =
                 log.submitSynced(new ChunkTransaction(exposed))
@@ -343,7 +392,10 @@ public final class SubmitService {
                         .whenCompleteAsync(
                                 (_, failure) -> {
                                     if (failure == null) {
-                                        guarded(batch, () -> apply(batch));
+                                        gate.budgets()
+                                                .runNow(
+                                                        batch.rpc.callerName(),
+                                                        () -> guarded(batch, () -> apply(batch)));
                                         return;
                                     }
                                     LOG.warn(
@@ -369,6 +421,10 @@ public final class SubmitService {
             release(batch);
             return;
         }
+        boolean isLimited = batch.session.rights().isLimited();
+        if (isLimited) {
+            gate.admit(batch.rpc.callerName(), batch.request, batch.commands);
+        }
         var stamp =
                 new AuditStamp(batch.rpc.callerName(), clock.wallNs() / 1_000_000, disk.isFull());
         CommandObserver observer = watches.observer(batch.session.volume(), stamp);
@@ -381,7 +437,7 @@ public final class SubmitService {
                         stamp,
                         observer,
                         batch.request.getReplay() ? List.of() : null);
-        var applied = command.submitTo(log);
+        var applied = isLimited ? log.submit(command) : command.submitTo(log);
         observer.onEnd(!applied.isCompletedExceptionally());
         if (batch.needs.stream().noneMatch(need -> need.kind() == LeaseNeed.Kind.RECALL_OTHERS)) {
             // Nothing depends on access times, so they keep no reader waiting.
@@ -403,6 +459,11 @@ public final class SubmitService {
      */
     private void onDurable(
             Batch batch, Submitted<List<CommandResult>> done, @Nullable Throwable failure) {
+        if (failure == null && done.result().size() < batch.commands.size() && !isOutdated(batch)) {
+            dropLeasesOfRemoved(batch);
+            beginAgain(batch);
+            return;
+        }
         end(batch);
         if (isOutdated(batch)) {
             failOutdated(batch);

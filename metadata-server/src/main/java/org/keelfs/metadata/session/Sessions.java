@@ -4,20 +4,24 @@ import com.google.protobuf.ByteString;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Clock;
 import org.keelfs.base.FairBudget;
 import org.keelfs.model.SessionId;
 import org.keelfs.model.SessionRights;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcPeer;
+import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.schema.SessionRow;
 import org.keelfs.security.tls.PeerIdentity;
+import org.keelfs.security.tls.Role;
 
 /** The open sessions and their connections. Confined to the service's executor. */
 public final class Sessions {
@@ -32,10 +36,16 @@ public final class Sessions {
     /** Open sessions and those that are being opened, by the subject of their certificate. */
     private final FairBudget slots;
 
+    /** The number of sessions with the role root, by subject. */
+    private final Map<ByteString, Integer> rootSessions = new HashMap<>();
+
+    private final CallBudgets budgets;
+
     /**
      * @param sessionsMax of all certificates together; one of them gets half
      */
-    public Sessions(long sessionsMax) {
+    public Sessions(long sessionsMax, Clock clock) {
+        this.budgets = new CallBudgets(clock);
         this.slots = new FairBudget(sessionsMax);
     }
 
@@ -131,7 +141,40 @@ public final class Sessions {
         Session session = new Session(row);
         open.put(row.id(), session);
         slots.takeAnyway(session.subject, 1);
+        countRoot(session, 1);
         return session;
+    }
+
+    private void countRoot(Session session, int change) {
+        if (!session.rights.isLimited()) {
+            rootSessions.merge(
+                    session.subject, change, (had, more) -> had + more == 0 ? null : had + more);
+        }
+    }
+
+    /**
+     * Whether the caller has no {@link #budgets}: an administrator, a metadata server, or the
+     * holder of a session with the role root.
+     */
+    public boolean isTrusted(RpcRequest rpc) {
+        return rpc.role() == Role.ADMIN
+                || rpc.role() == Role.METADATA
+                || rootSessions.containsKey(rpc.peer().subject());
+    }
+
+    /** The budgets of all other callers. */
+    public CallBudgets budgets() {
+        return budgets;
+    }
+
+    /**
+     * The key under which a session takes shared memory. The limited sessions of one certificate
+     * have one key.
+     */
+    public Object holderOf(SessionId id) {
+        return find(id) instanceof Session session && session.rights.isLimited()
+                ? session.subject
+                : id;
     }
 
     /** The runs of packers, also of those whose session has ended. */
@@ -152,6 +195,7 @@ public final class Sessions {
         Session session = open.remove(id);
         if (session != null) {
             release(session.subject);
+            countRoot(session, -1);
         }
     }
 

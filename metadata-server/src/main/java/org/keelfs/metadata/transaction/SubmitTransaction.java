@@ -117,6 +117,12 @@ public record SubmitTransaction(
                 .toList();
     }
 
+    /** The sequence number up to which the next record deletes the answers of a session. */
+    public static long acknowledged(SessionRow row, long claimed) {
+        return Math.clamp(
+                claimed, row.acknowledgedSequence(), row.acknowledgedSequence() + FORGOTTEN_MAX);
+    }
+
     /** Answers in the order of the commands, without leases. A full record ends the list early. */
     @Override
     public List<CommandResult> apply(Tables tables) {
@@ -151,11 +157,7 @@ public record SubmitTransaction(
             }
         }
         trail.append(stamp);
-        long acknowledged =
-                Math.clamp(
-                        acknowledgedSequence,
-                        row.acknowledgedSequence(),
-                        row.acknowledgedSequence() + FORGOTTEN_MAX);
+        long acknowledged = acknowledged(row, acknowledgedSequence);
         long answered = Math.max(row.answeredSequence(), sequence - 1);
         long forgetEnd = Math.min(acknowledged, answered) + 1;
         if (forgetEnd > row.acknowledgedSequence() + 1) {

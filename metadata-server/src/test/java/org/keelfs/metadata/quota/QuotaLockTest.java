@@ -8,10 +8,12 @@ import org.keelfs.wire.proto.QuotaProto.QuotaTurnRequest;
 
 final class QuotaLockTest {
     private final QuotaLock turns = new QuotaLock();
+    private String holder = "a";
 
     private boolean ask(int volume, long session, boolean ends, long nowNs) {
         return turns.onRequest(
                 volume,
+                holder,
                 QuotaTurnRequest.newBuilder().setSession(session).setCall(7).setEnds(ends).build(),
                 nowNs);
     }

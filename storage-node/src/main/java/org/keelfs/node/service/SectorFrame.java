@@ -42,6 +42,7 @@ final class SectorFrame implements ReplicaEffects<Integer> {
     private long position;
     private int readBytes;
     private int stampRuns;
+    private long spentNs;
 
     SectorFrame(RpcRequest request, ChunkIndex index, SegmentLog log, int operations) {
         this.request = request;
@@ -93,6 +94,17 @@ final class SectorFrame implements ReplicaEffects<Integer> {
 
     int operationCount() {
         return answers.length;
+    }
+
+    /** The name in the certificate of the sender. */
+    String caller() {
+        return request.callerName();
+    }
+
+    /** Adds to the time of the operations, and returns the sum. */
+    long addTime(long ns) {
+        spentNs += ns;
+        return spentNs;
     }
 
     /** The log must be durable up to this position before the frame is answered. */

@@ -5,11 +5,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.FairBudget;
 import org.keelfs.base.InvariantViolation;
 import org.keelfs.base.ThrottledLog;
+import org.keelfs.base.TokenBuckets;
 import org.keelfs.buffer.BufferPool;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.model.ChunkId;
@@ -31,6 +34,7 @@ import org.keelfs.rpc.RpcStatus;
 import org.keelfs.security.capability.CapabilityRights;
 import org.keelfs.security.capability.CapabilityVerdict;
 import org.keelfs.security.capability.CapabilityVerifier;
+import org.keelfs.security.tls.Role;
 import org.keelfs.wire.GarbledFrameException;
 import org.keelfs.wire.PushTags;
 import org.keelfs.wire.RegisterCodec;
@@ -60,6 +64,15 @@ public final class SectorService {
      */
     private static final int READ_INLINE_BYTES_MAX = 64 << 10;
 
+    /** Frames that wait for a reader thread. One certificate gets half. */
+    public static final int WAITING_READS_MAX = 2_048;
+
+    /** The longest run of a mount's read. */
+    private static final int CHEAP_SECTORS_MAX = 256;
+
+    /** Time for the costly operations of one frame. An honest frame needs a few milliseconds. */
+    private static final long FRAME_NS_MAX = 500_000_000;
+
     private final ThrottledLog limited = new ThrottledLog(LOG::warn);
     private final SectorStore store;
     private final ChunkIndex index;
@@ -70,6 +83,9 @@ public final class SectorService {
     private final ReplicaRegister<Integer> register;
     private final CopyOnWrite copier;
     private final ParkedBytes parked = new ParkedBytes();
+    private final FairBudget waitingReads = new FairBudget(WAITING_READS_MAX);
+    private final TokenBuckets time = TokenBuckets.ofHalfAThread();
+    private final AtomicReference<String> throttled = new AtomicReference<>("");
     private volatile int node;
 
     /**
@@ -170,6 +186,10 @@ public final class SectorService {
             request.fail(RpcStatus.REFUSED, "a stored sector does not match its checksum");
             return;
         }
+        if (ops.stream().anyMatch(each -> isCostly(request, each.request()))
+                && !time.hasTokens(request.callerName(), System.nanoTime())) {
+            throw busy(request.callerName());
+        }
         var allowed = verify(batch.getCapabilitiesList(), request);
         process(request, ops, allowed, new HashMap<>());
     }
@@ -213,9 +233,50 @@ public final class SectorService {
                 i -> {
                     var operation = ops.get(i);
                     var copied = copies.get(operation.request().chunk());
+                    long beganNs = System.nanoTime();
                     onOperation(
                             i, operation, allowed[operation.capability()], copied, space, frame);
+                    if (isCostly(request, operation.request())) {
+                        charge(frame, beganNs);
+                    }
                 });
+    }
+
+    /** Whether a few bytes of an untrusted caller can make the node visit all runs of a chunk. */
+    private static boolean isCostly(RpcRequest caller, RegisterRequest request) {
+        return caller.role() != Role.METADATA
+                && switch (request) {
+                    case RegisterRequest.Write write -> write.payload() == null;
+                    case RegisterRequest.Read read -> read.run().count() > CHEAP_SECTORS_MAX;
+                    case RegisterRequest.Fetch fetch -> fetch.run().count() > CHEAP_SECTORS_MAX;
+                    case RegisterRequest.Probe _, RegisterRequest.Promise _ -> false;
+                    case RegisterRequest.Stamps _,
+                            RegisterRequest.Stage _,
+                            RegisterRequest.Install _ ->
+                            true;
+                };
+    }
+
+    private void charge(SectorFrame frame, long beganNs) {
+        long ns = System.nanoTime() - beganNs;
+        time.take(frame.caller(), ns, beganNs);
+        // One operation alone never fails its frame: the disk may be slow.
+        if (frame.addTime(Math.min(ns, FRAME_NS_MAX / 16)) > FRAME_NS_MAX) {
+            throw busy(frame.caller());
+        }
+    }
+
+    private RpcException busy(String holder) {
+        throttled.set(holder);
+        return new RpcException(
+                RpcStatus.BUSY, holder + " is above its budget for the time of this node");
+    }
+
+    /**
+     * The last holder that was above its budget since the last call of this method. Empty: none.
+     */
+    public String takeThrottled() {
+        return throttled.getAndSet("");
     }
 
     /** Runs the operations from this one on. They wait while the index is above its budget. */
@@ -354,7 +415,12 @@ public final class SectorService {
                             RegisterRequest.Install _ ->
                             CapabilityRights.SEAL | CapabilityRights.HEAL;
                 };
+        // Each epoch has its own staged runs, and a capability covers very many epochs.
+        boolean stages =
+                request instanceof RegisterRequest.Stage
+                        || request instanceof RegisterRequest.Install;
         return isPlausible(request)
+                && (!stages || request.epoch() == capability.getEpoch())
                 && capability.getChunk() == request.chunk().value()
                 && Long.compareUnsigned(request.epoch(), capability.getEpoch()) <= 0
                 && (request.epoch() != 0 || (capability.getRights() & CapabilityRights.HEAL) != 0)
@@ -442,11 +508,19 @@ public final class SectorService {
     }
 
     private void handOver(SectorFrame frame, Runnable rest) {
-        try {
-            readers.execute(rest);
-        } catch (RejectedExecutionException e) {
-            frame.abandon(RpcStatus.BUSY, "too many requests wait for the disk");
+        if (waitingReads.take(frame.caller(), 1)) {
+            try {
+                readers.execute(
+                        () -> {
+                            waitingReads.giveBack(frame.caller(), 1);
+                            rest.run();
+                        });
+                return;
+            } catch (RejectedExecutionException _) {
+                waitingReads.giveBack(frame.caller(), 1);
+            }
         }
+        frame.abandon(RpcStatus.BUSY, "too many requests wait for the disk");
     }
 
     /**

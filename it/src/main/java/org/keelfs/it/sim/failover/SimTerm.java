@@ -88,7 +88,7 @@ final class SimTerm implements RpcHandler, MetadataGroup {
     }
 
     private FailoverRules.Services wire(ServiceContext context) {
-        var sessions = new Sessions(SESSIONS_MAX);
+        var sessions = new Sessions(SESSIONS_MAX, server.host);
         var wired =
                 new TermServices(
                         context,
