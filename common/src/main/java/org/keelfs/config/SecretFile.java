@@ -1,6 +1,8 @@
 package org.keelfs.config;
 
 import java.io.IOException;
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
@@ -11,7 +13,25 @@ public final class SecretFile {
     private static final Set<PosixFilePermission> READ_BY_OTHERS =
             Set.of(PosixFilePermission.GROUP_READ, PosixFilePermission.OTHERS_READ);
 
+    /** The file with the password of a host's first volume. */
+    public static final String FIRST_PASSWORD = "volume.pass";
+
     private SecretFile() {}
+
+    /** The file for the generated password of a further volume, beside that of the first one. */
+    public static Path ownPassword(Path first, String volume) {
+        return first.resolveSibling(
+                "volume-" + URLEncoder.encode(volume, StandardCharsets.UTF_8) + ".pass");
+    }
+
+    /**
+     * The file with the password of a volume: its {@link #ownPassword} if that exists beside a
+     * {@link #FIRST_PASSWORD}, else the configured one.
+     */
+    public static Path passwordOf(Path configured, String volume) {
+        Path own = ownPassword(configured, volume);
+        return configured.endsWith(FIRST_PASSWORD) && Files.exists(own) ? own : configured;
+    }
 
     /**
      * Refuses a file that the group or others can read. Pipes pass. A missing file passes too:

@@ -338,7 +338,14 @@ public record ClusterHealth(StatusReply status) {
     private void addNode(List<Concern> all, NodeStatus node) {
         String name = name(node);
         boolean drainedAndOff = node.getState() == NodeState.DRAINING && !node.getAlive();
-        if (node.getDiskStalledMs() > 0) {
+        if (node.getRevoked()) {
+            all.add(
+                    new Concern(
+                            "silent:" + node.getNode(),
+                            "the certificate of %s is revoked: give it a new one, or replace the node"
+                                    .formatted(name),
+                            Duration.ofMinutes(1)));
+        } else if (node.getDiskStalledMs() > 0) {
             String text =
                     "the disk of %s has not answered for %s: check or replace it"
                             .formatted(name, Units.time(Duration.ofMillis(node.getSilentMs())));
@@ -475,6 +482,9 @@ public record ClusterHealth(StatusReply status) {
 
     /** The state of a node in a word or two. */
     public static String state(NodeStatus node) {
+        if (node.getRevoked()) {
+            return "revoked";
+        }
         return switch (node.getState()) {
             case UP -> "up";
             case UNREACHABLE -> "unreachable";

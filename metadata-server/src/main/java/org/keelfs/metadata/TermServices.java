@@ -76,6 +76,7 @@ import org.keelfs.metrics.Metric;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcRoutes;
+import org.keelfs.schema.CertificateRow;
 import org.keelfs.schema.NodeRow;
 import org.keelfs.schema.SessionRow;
 import org.keelfs.schema.Tables;
@@ -213,7 +214,8 @@ public final class TermServices {
                 new ClusterService(
                         context, nodes, healer, status, around.group(), waits, sessions, rate);
         var terms = terms(settings);
-        var opens = new SessionService(context, sessions, terms, ends, leases, layouts, disk);
+        var opens =
+                new SessionService(context, sessions, terms, ends, leases, layouts, disk, nodes);
         var reads = new ReadService(log, leases, neighbours, gate, layouts);
         var resumes = new ResumeService(context, gate, opens, leases, locks);
         var mounts =
@@ -249,7 +251,9 @@ public final class TermServices {
                         credentials.signing(),
                         credentials.issued(),
                         group,
-                        credentials.refuse());
+                        credentials
+                                .refuse()
+                                .andThen(revoked -> nodes.onRevocations(revoked, this::issuedMs)));
         var issuing =
                 new PeopleService.Issuing(
                         credentials.authority(),
@@ -350,6 +354,13 @@ public final class TermServices {
     private void evictAll() {
         List.copyOf(sessions.all())
                 .forEach(session -> leases.evictNow(session.id(), "the database is an older copy"));
+    }
+
+    private long issuedMs(String name) {
+        return log.read(tables -> tables.authority().certificate(name))
+                        instanceof CertificateRow row
+                ? row.issuedMs()
+                : 0;
     }
 
     private void store(NodeRow row) {

@@ -493,6 +493,7 @@ public final class MetadataSession implements AutoCloseable {
                             "metadata server, RENEW");
             admission.onAdmitted();
             listener.onKeys(reply.getKeys());
+            listener.onRevoked(reply.getRevokedNodesList());
             if (s.isExtendedBy(request, reply)) {
                 term.extend(askedNs, s.leaseTermMs);
             }

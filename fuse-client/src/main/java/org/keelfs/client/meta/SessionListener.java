@@ -7,6 +7,7 @@ import org.keelfs.wire.proto.MetadataProto.LockNoticeRequest;
 import org.keelfs.wire.proto.MetadataProto.MountReport;
 import org.keelfs.wire.proto.MetadataProto.NewestKeys;
 import org.keelfs.wire.proto.MetadataProto.Recall;
+import org.keelfs.wire.proto.MetadataProto.Revocation;
 
 /** Receives the events of a session. A method may wait, unless its comment forbids it. */
 public interface SessionListener {
@@ -27,6 +28,9 @@ public interface SessionListener {
      * Generation 0 is no news.
      */
     default void onKeys(NewestKeys keys) {}
+
+    /** The server names the revoked storage nodes, before any lease is extended. */
+    default void onRevoked(List<Revocation> nodes) {}
 
     /** The diagnosis of this mount for a bug report. Waits. */
     DiagnoseReply diagnose();

@@ -60,6 +60,7 @@ final class SessionOpener {
             throw new FsException(Errno.ENODEV, "the volume '" + config.volume() + "' was removed");
         }
         listener.onKeys(reply.getKeys());
+        listener.onRevoked(reply.getRevokedNodesList());
         volumeId = reply.getVolume().getId();
         return reply;
     }

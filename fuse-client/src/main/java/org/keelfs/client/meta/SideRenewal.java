@@ -47,6 +47,7 @@ final class SideRenewal {
                         .thenAcceptAsync(
                                 reply -> {
                                     listener.onKeys(reply.getKeys());
+                                    listener.onRevoked(reply.getRevokedNodesList());
                                     if (session.isExtendedBy(request, reply)) {
                                         term.extend(askedNs, session.leaseTermMs);
                                     }

@@ -13,6 +13,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
@@ -48,6 +49,7 @@ import org.keelfs.client.rights.CheckedFileSystem;
 import org.keelfs.client.rights.ReadOnlySnapshots;
 import org.keelfs.client.vfs.Vfs;
 import org.keelfs.client.vfs.VfsOptions;
+import org.keelfs.config.SecretFile;
 import org.keelfs.config.TlsFiles;
 import org.keelfs.crypto.VolumeKeys;
 import org.keelfs.join.CertificateRenewer;
@@ -70,6 +72,7 @@ import org.keelfs.wire.proto.MetadataProto.LockNoticeRequest;
 import org.keelfs.wire.proto.MetadataProto.MountReport;
 import org.keelfs.wire.proto.MetadataProto.NewestKeys;
 import org.keelfs.wire.proto.MetadataProto.Recall;
+import org.keelfs.wire.proto.MetadataProto.Revocation;
 import org.keelfs.wire.proto.PeopleProto.NamedId;
 import org.keelfs.wire.proto.PeopleProto.ResolveNamesRequest;
 import org.slf4j.Logger;
@@ -148,7 +151,9 @@ public final class ClientStack implements AutoCloseable {
             throws IOException {
         this.config = config;
         this.closers = closers;
-        byte[] password = KeyKeeper.readPassword(config.passwordFile());
+        byte[] password =
+                KeyKeeper.readPassword(
+                        SecretFile.passwordOf(config.passwordFile(), config.volume()));
         this.identity = MountIdentity.take(config.stateDir());
         closers.push(identity::close);
         closers.push(blocking::shutdownNow);
@@ -460,6 +465,19 @@ public final class ClientStack implements AutoCloseable {
         public void onKeys(NewestKeys keys) {
             if (serving) {
                 keeper.onKeys(keys.getGeneration(), keys.getSlot());
+            }
+        }
+
+        @Override
+        public void onRevoked(List<Revocation> nodes) {
+            if (!nodes.isEmpty()) {
+                transport.revoke(
+                        nodes.stream()
+                                .collect(
+                                        Collectors.toMap(
+                                                Revocation::getName,
+                                                Revocation::getUntilMs,
+                                                Math::max)));
             }
         }
 

@@ -60,7 +60,11 @@ public final class NodeConnections implements AutoCloseable {
     /** Remembers what a layout says of a node. The node may have moved. */
     void learn(Replica replica) {
         var node = new NodeId(replica.getNode());
-        learnAddress(node, replica);
+        learnAddress(
+                node,
+                replica.getRevokedPort() == 0
+                        ? replica
+                        : replica.toBuilder().setPort(replica.getRevokedPort()).build());
         distances.learn(node, replica);
         if (replica.getRemoved()) {
             removed.add(node);

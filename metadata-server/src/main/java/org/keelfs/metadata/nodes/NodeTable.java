@@ -2,6 +2,8 @@ package org.keelfs.metadata.nodes;
 
 import com.google.protobuf.ByteString;
 import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -10,6 +12,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
@@ -25,8 +28,10 @@ import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.rpc.RpcPeer;
 import org.keelfs.schema.NodeRow;
+import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.NameHash;
 import org.keelfs.wire.proto.MetadataProto.Replica;
+import org.keelfs.wire.proto.MetadataProto.Revocation;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
 
 /** The storage nodes, as recorded and as last heard. Confined to the service's executor. */
@@ -68,6 +73,11 @@ public final class NodeTable {
     private long tickedNs;
     private final Map<NodeId, Node> nodes = new TreeMap<>();
     private final BadFragments badFragments = new BadFragments();
+
+    /** The names without a valid certificate. */
+    private final Set<String> revoked = new HashSet<>();
+
+    private List<Revocation> revocations = List.of();
 
     /**
      * When the replicas of a node are compared with the others next.
@@ -187,6 +197,7 @@ public final class NodeTable {
         Node node = nodes.computeIfAbsent(row.id(), _ -> new Node(row));
         node.row = row;
         node.registered = true;
+        revoked.remove(row.name());
         node.contact.onRegistered();
         node.heardNs = nowNs;
         node.next = new Comparison(nowNs + SETTLE_NS, known);
@@ -260,6 +271,46 @@ public final class NodeTable {
         if (node != null) {
             node.row = row;
         }
+    }
+
+    /**
+     * The revocations have changed.
+     *
+     * @param untilMs by name, as in {@link org.keelfs.schema.RevocationRow}
+     * @param issuedMs when the newest known certificate of a name was issued
+     */
+    public void onRevocations(Map<String, Long> untilMs, ToLongFunction<String> issuedMs) {
+        revocations =
+                nodes.values().stream()
+                        .sorted(Comparator.comparing(node -> node.row.gone()))
+                        .map(node -> node.row.name())
+                        .filter(untilMs::containsKey)
+                        .distinct()
+                        .limit(MessageLimits.NODES_MAX)
+                        .map(
+                                name ->
+                                        Revocation.newBuilder()
+                                                .setName(name)
+                                                .setUntilMs(untilMs.getOrDefault(name, 0L))
+                                                .build())
+                        .toList();
+        revoked.clear();
+        revocations.stream()
+                .filter(each -> issuedMs.applyAsLong(each.getName()) <= each.getUntilMs())
+                .forEach(each -> revoked.add(each.getName()));
+    }
+
+    /** The revocations of the names of nodes, for clients. */
+    public List<Revocation> revocations() {
+        return revocations;
+    }
+
+    /**
+     * Whether the node has only revoked certificates. One that is connected has a valid one, which
+     * may be issued by hand.
+     */
+    public boolean isRevoked(Node node) {
+        return revoked.contains(node.row.name()) && node.contact.connection() == null;
     }
 
     /** Input of {@link NodeAdmission} for a caller on this connection. */
@@ -469,7 +520,10 @@ public final class NodeTable {
         return leaving;
     }
 
-    /** Removed nodes, and those that are silent for this long without announced maintenance. */
+    /**
+     * Removed and revoked nodes, and those that are silent for this long without announced
+     * maintenance.
+     */
     public Set<NodeId> lost(long silentMs, Clock clock) {
         long nowNs = clock.nanoTime();
         long nowMs = clock.wallNs() / 1_000_000;
@@ -478,7 +532,7 @@ public final class NodeTable {
             NodeId id = node.row.id();
             boolean silent = !isAlive(id, nowNs) && silentMs(id, nowNs) >= silentMs;
             boolean maintained = node.row.maintainedUntilMs() > nowMs;
-            if (node.row.gone() || (silent && !maintained)) {
+            if (node.row.gone() || isRevoked(node) || (silent && !maintained)) {
                 lost.add(id);
             }
         }
@@ -494,7 +548,11 @@ public final class NodeTable {
                         .setAlive(isAlive(id, nowNs));
         Node node = nodes.get(id);
         if (node != null) {
-            replica.setName(node.row.name()).setHost(node.row.host()).setPort(node.row.port());
+            // A mount of release 0.1.0 knows no revocations, so it gets no port.
+            replica.setName(node.row.name())
+                    .setHost(node.row.host())
+                    .setPort(isRevoked(node) ? 0 : node.row.port())
+                    .setRevokedPort(isRevoked(node) ? node.row.port() : 0);
             replica.setRemoved(node.row.gone());
             replica.setRackHash(NameHash.of(node.row.rack()))
                     .setHostnameHash(NameHash.of(node.row.hostname()));

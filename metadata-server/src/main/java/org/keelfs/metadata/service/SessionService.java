@@ -21,6 +21,7 @@ import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.log.CallAnswers;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.people.Accounts;
 import org.keelfs.metadata.people.Members;
 import org.keelfs.metadata.people.OpenWithRightsTransaction;
@@ -82,6 +83,7 @@ public final class SessionService {
     private final LeaseDriver leases;
     private final Layouts layouts;
     private final ServerDisk disk;
+    private final NodeTable nodes;
     private final long incarnation;
 
     /**
@@ -98,7 +100,9 @@ public final class SessionService {
             SessionEnds ends,
             LeaseDriver leases,
             Layouts layouts,
-            ServerDisk disk) {
+            ServerDisk disk,
+            NodeTable nodes) {
+        this.nodes = nodes;
         this.log = context.log();
         this.executor = context.executor();
         this.clock = context.clock();
@@ -301,6 +305,7 @@ public final class SessionService {
                         .setKeys(keys)
                         .setLeaseTermMs(terms.leaseTermMs())
                         .setDiskFull(disk.isFull())
+                        .addAllRevokedNodes(nodes.revocations())
                         .setHasQuotas(hasQuotas(session))
                         .setRenewMs(terms.renewMs())
                         .setServerTimeMs(serverTimeMs())
@@ -419,6 +424,7 @@ public final class SessionService {
                         .setKeys(newestKeys(rpc, session, request.getReport().getKeyGeneration()))
                         .setServerTimeMs(serverTimeMs())
                         .setDiskFull(disk.isFull())
+                        .addAllRevokedNodes(nodes.revocations())
                         .setServerIncarnation(incarnationOf(session.id()))
                         .setSuspended(!leases.table().isActive(session.id()))
                         .build();

@@ -1,0 +1,39 @@
+package org.keelfs.it.fault;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.it.cluster.Cluster;
+import org.keelfs.it.cluster.ClusterDirectory;
+import org.keelfs.it.cluster.Tags;
+
+/** A node goes on running after the revocation of its certificate. */
+@Timeout(value = 400, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag(Tags.FAULTS)
+final class RevokedNodeTest {
+    @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
+    Path directory;
+
+    @Test
+    void itHasNoVoteAndItsChunksAreHealedAtOnce() throws IOException {
+        try (var hosts = new HostScripts(Cluster.builder().nodes(3).mounts(2), directory)) {
+            hosts.run(
+                    """
+                    write() { echo $1 | dd of=$A/f conv=notrunc,fsync status=none; }
+                    shows() { await "{ admin status || true; } >said; grep -q '$1' said"; }
+                    write one; admin cluster revoke node3; shows 'certificate of node3 is revoked'; sleep 4
+                    signal STOP node2; write two & writer=$!
+                    sleep 5; kill -0 $writer; signal 0 node3
+                    signal CONT node2; wait $writer; is "$(<$B/f)" two
+
+                    signal TERM node3; $KEELFS pki issue node3=node --pki $D/pki; ${KEELFS%/*}/up --dir $D --nodes 4; shows '^healthy'
+                    admin cluster revoke node2; write 333; shows 'certificate of node2 is revoked'; shows 'has all of its replicas'
+                    signal KILL node1; is "$(<$B/f)" 333
+                    """);
+        }
+    }
+}
