@@ -27,7 +27,7 @@ async function load() {
   $('older').hidden = true;
   $('found').textContent = 'Searching';
   try {
-    const answer = await fetch(`audit?${asked}`);
+    const answer = await fetchOwn(`audit?${asked}`);
     if (!answer.ok) throw new Error(await answer.text());
     const page = await answer.json();
     if (asked !== search) return; // A newer search has begun.

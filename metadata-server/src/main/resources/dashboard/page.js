@@ -205,7 +205,7 @@ async function act(what, node, question) {
   dialog.showModal();
   await new Promise((closed) => dialog.addEventListener('close', closed, { once: true }));
   if (dialog.returnValue !== 'yes') return;
-  const answer = await fetch('action', { method: 'POST', headers: { 'X-Keelfs': 'dashboard' }, body: JSON.stringify({ do: what, node }) });
+  const answer = await fetchOwn('action', { method: 'POST', body: JSON.stringify({ do: what, node }) });
   if (!answer.ok) $('age').textContent = `Refused: ${await answer.text()}`;
 }
 
@@ -239,7 +239,7 @@ function columns(samples, kinds, figure) {
 }
 
 async function drawHistory() {
-  const { samples, space } = await (await fetch('history')).json();
+  const { samples, space } = await (await fetchOwn('history')).json();
   const colored = (kinds) => kinds.map((kind) => [kind, COLORS[kind]]);
   for (const [id, kinds, figure, format] of [
     ['throughput', ['read', 'write'], 'bytesPerSecond', (value) => `${bytes(value)}/s`],
@@ -259,7 +259,7 @@ async function drawHistory() {
 async function start() {
   let last = 0;
   const samples = await drawHistory();
-  const events = new EventSource('events');
+  const events = new EventSource(`events?${sessionStorage.getItem('key')}`);
   events.onmessage = (message) => {
     const view = JSON.parse(message.data);
     last = Date.now();

@@ -40,7 +40,7 @@ function confirmed(question) {
 /** Returns the answer, or null after it has shown the failure. */
 async function ask(path, options) {
   try {
-    const answer = await fetch(path, options);
+    const answer = await fetchOwn(path, options);
     if (answer.ok) return answer;
     say(await answer.text(), false);
   } catch {
@@ -50,7 +50,7 @@ async function ask(path, options) {
 }
 
 async function order(wish) {
-  const answer = await ask('people-action', { method: 'POST', headers: { 'X-Keelfs': 'dashboard' }, body: JSON.stringify(wish) });
+  const answer = await ask('people-action', { method: 'POST', body: JSON.stringify(wish) });
   if (answer) {
     const text = await answer.text();
     await show();

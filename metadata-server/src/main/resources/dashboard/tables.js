@@ -8,7 +8,7 @@ const time = (ms) => (ms ? new Date(ms).toLocaleString() : '');
 const element = (tag, properties) => Object.assign(document.createElement(tag), properties);
 
 async function load(path) {
-  const answer = await fetch(path);
+  const answer = await fetchOwn(path);
   if (!answer.ok) throw new Error(await answer.text());
   return answer.json();
 }

@@ -15,7 +15,7 @@ const volumeRow = (each) => [each.name, each.owner ? `private, owner ${each.owne
   each.replicas, bytes(each.chunkBytes), each.removing ? 'being removed' : 'active'];
 
 async function show() {
-  const { volumes, quotas, largest } = await (await fetch('usage')).json();
+  const { volumes, quotas, largest } = await (await fetchOwn('usage')).json();
   const ofKind = (kind) => largest.filter((each) => each.kind === kind)
     .map((each) => [each.volume, each.name, bytes(each.usedBytes), count(each.usedFiles)]);
   fill($('volumes'), volumes.map(volumeRow));

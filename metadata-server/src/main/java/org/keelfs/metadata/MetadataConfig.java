@@ -32,6 +32,12 @@ public record MetadataConfig(
                         min = -1,
                         max = 65_535)
                 int dashboardPort,
+        @Setting(
+                        doc =
+                                "Certificate chain of the dashboard (PEM), read at the start; empty: that of this server",
+                        value = "")
+                Path dashboardCert,
+        @Setting(doc = "Private key of dashboard-cert (PEM, PKCS#8)", value = "") Path dashboardKey,
         @Setting(doc = "Address that gets alerts as POST requests; empty: none", value = "")
                 String alertWebhook,
         @Setting(doc = "Mail address that gets alerts; empty: none", value = "") String alertMail,
@@ -161,6 +167,9 @@ public record MetadataConfig(
                         max = 256)
                 int eventLoops) {
     public MetadataConfig {
+        if (dashboardCert.toString().isEmpty() != dashboardKey.toString().isEmpty()) {
+            throw new ConfigException("dashboard-cert and dashboard-key need each other");
+        }
         if (joinPort != 0 && (authority.toString().isEmpty() || port == 0)) {
             throw new ConfigException("join-port needs a port and the directory of the authority");
         }

@@ -3,12 +3,14 @@ package org.keelfs.metadata;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.security.GeneralSecurityException;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
+import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.metadata.log.MetadataGroup;
 import org.keelfs.metadata.monitor.AlertSender;
@@ -20,6 +22,7 @@ import org.keelfs.metrics.Metric;
 import org.keelfs.metrics.MetricsEndpoint;
 import org.keelfs.metrics.RpcMetrics;
 import org.keelfs.rpc.RpcTransport;
+import org.keelfs.security.tls.PresentCertificate;
 import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
 
@@ -124,13 +127,24 @@ final class ServerMonitoring implements AutoCloseable {
                             new DashboardPort(
                                     address,
                                     config.name(),
-                                    identity,
+                                    dashboardTls(),
                                     this::dashboard,
                                     () -> view.get(),
                                     threads));
             dashboardPort = port;
         }
         return port.number();
+    }
+
+    private SSLContext dashboardTls() throws IOException {
+        try {
+            return config.dashboardCert().toString().isEmpty()
+                    ? new PresentCertificate(identity).context()
+                    : PresentCertificate.context(config.dashboardCert(), config.dashboardKey());
+        } catch (GeneralSecurityException | IOException e) {
+            throw new IOException(
+                    "dashboard-cert or dashboard-key cannot be used: " + e.getMessage(), e);
+        }
     }
 
     @Override

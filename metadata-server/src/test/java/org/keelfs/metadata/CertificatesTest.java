@@ -229,10 +229,10 @@ final class CertificatesTest {
         var builder = HttpClient.newBuilder().sslContext(tls).cookieHandler(new CookieManager());
         try (HttpClient browser = builder.build()) {
             assertEquals(200, get(browser, link, "/login?token=" + link.getToken()));
-            assertEquals(200, get(browser, link, "/history"));
+            assertEquals(200, get(browser, link, "/"));
             assertEquals(200, get(browser, link, "/metrics"));
             assertEquals(0, revoke("admin2"));
-            assertEquals(401, get(browser, link, "/history"));
+            assertEquals(401, get(browser, link, "/"));
             assertEquals(401, get(browser, link, "/metrics"));
         }
     }

@@ -87,10 +87,10 @@ final class DashboardAccessTest {
         return answer.toString(UTF_8);
     }
 
-    /** Returns the header with the cookie. */
+    /** Returns the headers with the cookie and the page key. */
     private String logIn() throws IOException {
         return get("/login?token=" + link.getToken(), "X: 1")
-                .replaceAll("(?s).*Set-(Cookie: [^;]+).*", "$1");
+                .replaceAll("(?s).*Set-(Cookie: [^;]+).*data-key=([^>]+).*", "$1\r\nX-Keelfs: $2");
     }
 
     private static void assertHas(String part, String text) {
@@ -212,5 +212,26 @@ final class DashboardAccessTest {
         var _ = packer.ask(RpcMethod.RENEW, renewal.build(), RenewReply.parser());
         packer.client.close();
         await().untilAsserted(() -> assertHas("\"state\":\"interrupted\"", get("/packs", cookie)));
+    }
+
+    @Test
+    void aStolenCookieShowsNoData() throws IOException {
+        String cookie = logIn().lines().findFirst().orElseThrow();
+        for (String path : List.of("/history", "/people", "/audit", "/events", "/usage")) {
+            assertHas("HTTP/1.1 403", get(path, cookie + "\r\nX-Keelfs: dashboard"));
+        }
+    }
+
+    @Test
+    void onlyTheCertificatesOfServersPassAsServers() throws Exception {
+        for (Role role : List.of(Role.CLIENT, Role.ADMIN, Role.NODE)) {
+            assertEquals(
+                    role == Role.NODE,
+                    server.authority()
+                            .issue("any", role, List.of())
+                            .certificate()
+                            .getExtendedKeyUsage()
+                            .contains("1.3.6.1.5.5.7.3.1"));
+        }
     }
 }

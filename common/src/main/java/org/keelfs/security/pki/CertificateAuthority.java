@@ -425,9 +425,11 @@ public final class CertificateAuthority {
                 Extension.extendedKeyUsage,
                 false,
                 new ExtendedKeyUsage(
-                        new KeyPurposeId[] {
-                            KeyPurposeId.id_kp_serverAuth, KeyPurposeId.id_kp_clientAuth
-                        }));
+                        role == Role.METADATA || role == Role.NODE
+                                ? new KeyPurposeId[] {
+                                    KeyPurposeId.id_kp_serverAuth, KeyPurposeId.id_kp_clientAuth
+                                }
+                                : new KeyPurposeId[] {KeyPurposeId.id_kp_clientAuth}));
         builder.addExtension(
                 Extension.authorityKeyIdentifier,
                 false,

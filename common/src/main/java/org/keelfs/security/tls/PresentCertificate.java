@@ -1,12 +1,20 @@
 package org.keelfs.security.tls;
 
+import java.io.IOException;
+import java.io.InputStream;
 import java.net.Socket;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.security.GeneralSecurityException;
+import java.security.KeyStore;
 import java.security.Principal;
 import java.security.PrivateKey;
+import java.security.cert.Certificate;
+import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
 import java.util.function.Supplier;
 import javax.net.ssl.KeyManager;
+import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.X509ExtendedKeyManager;
@@ -29,6 +37,36 @@ public final class PresentCertificate extends X509ExtendedKeyManager {
     public SSLContext context() throws GeneralSecurityException {
         SSLContext tls = SSLContext.getInstance("TLSv1.3");
         tls.init(new KeyManager[] {this}, null, null);
+        return tls;
+    }
+
+    /**
+     * The same with a certificate of any authority. Both files are PEM, and the chain begins with
+     * the server's certificate.
+     */
+    public static SSLContext context(Path chain, Path key)
+            throws GeneralSecurityException, IOException {
+        Certificate[] certificates;
+        try (InputStream in = Files.newInputStream(chain)) {
+            certificates =
+                    CertificateFactory.getInstance("X.509")
+                            .generateCertificates(in)
+                            .toArray(Certificate[]::new);
+        }
+        if (certificates.length == 0) {
+            throw new IOException(chain + " has no certificate");
+        }
+        KeyStore store = KeyStore.getInstance(TlsContexts.KEY_STORE);
+        store.load(null, null);
+        store.setKeyEntry(
+                ALIAS,
+                TlsIdentity.readKey(key, certificates[0].getPublicKey().getAlgorithm()),
+                new char[0],
+                certificates);
+        var keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
+        keys.init(store, new char[0]);
+        SSLContext tls = SSLContext.getInstance("TLSv1.3");
+        tls.init(keys.getKeyManagers(), null, null);
         return tls;
     }
 

@@ -68,6 +68,10 @@ public record TlsIdentity(X509Certificate authority, X509Certificate certificate
 
     /** Reads an EC key in PEM (PKCS#8). */
     public static PrivateKey readKey(Path file) throws IOException {
+        return readKey(file, "EC");
+    }
+
+    static PrivateKey readKey(Path file, String algorithm) throws IOException {
         String pem = new String(read(file), StandardCharsets.US_ASCII);
         int begin = pem.indexOf(KEY_BEGIN);
         int end = pem.indexOf(KEY_END);
@@ -77,9 +81,10 @@ public record TlsIdentity(X509Certificate authority, X509Certificate certificate
         try {
             byte[] der =
                     Base64.getMimeDecoder().decode(pem.substring(begin + KEY_BEGIN.length(), end));
-            return KeyFactory.getInstance("EC").generatePrivate(new PKCS8EncodedKeySpec(der));
+            return KeyFactory.getInstance(algorithm).generatePrivate(new PKCS8EncodedKeySpec(der));
         } catch (IllegalArgumentException | GeneralSecurityException e) {
-            throw new IOException(file + " is not an EC private key: " + e.getMessage(), e);
+            throw new IOException(
+                    file + " is not an " + algorithm + " private key: " + e.getMessage(), e);
         }
     }
 

@@ -22,7 +22,7 @@ import picocli.CommandLine.Option;
         description = {
             "Prints a link to the dashboard of the cluster.",
             "The link works once, within ten minutes. The login ends after 12 hours.",
-            "The browser does not know the cluster's authority: import pki/ca.crt, or accept the certificate."
+            "The browser does not know the cluster's authority: accept the certificate, or set dashboard-cert on the server."
         })
 public final class DashboardCommand implements Callable<Integer> {
     @Mixin AdminOptions admin = new AdminOptions();

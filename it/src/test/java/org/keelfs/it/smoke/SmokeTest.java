@@ -205,7 +205,8 @@ final class SmokeTest {
                         openssl s_client -quiet -connect $address 2>/dev/null || true
                 }
                 get '' none >page; grep '^HTTP/1.1 401' page
-                cookie=$(get "$login" none | grep -o 'keelfs-dashboard=[^;]*')
+                get "$login" none >page
+                cookie=$(grep -o 'keelfs-dashboard=[^;]*' page)$'\\r\\n'"X-Keelfs: $(grep -oP 'data-key=\\K[^>]*' page)"
                 get '' "$cookie" >page; grep '^HTTP/1.1 200' page
                 get usage "$cookie" >page; grep '"main"' page
                 """);
@@ -230,6 +231,7 @@ final class SmokeTest {
         run(
                 """
                 on bob login $(admin user add bob)
+                admin quota set --new-private-volumes --size 100G --files 1000000
                 on bob volume create diary --private
                 echo private-contents >text; on bob put text private-name --volume diary
                 same private-contents "$(on bob get private-name - --volume diary)"

@@ -47,7 +47,7 @@ public final class Dashboard {
     private static final String COOKIE = "keelfs-dashboard";
     private static final String BEARER = "Bearer ";
 
-    /** A page of another site cannot set this header. */
+    /** Has the {@link DashboardLogins#pageKeyOf page key}. Only the static files do without it. */
     private static final String OWN_PAGE = "X-Keelfs";
 
     private static final Map<String, String> TYPES =
@@ -97,6 +97,7 @@ public final class Dashboard {
     void serve(OpenPort.Visit visit, HttpCall call) throws IOException {
         switch (call.path()) {
             case "/login" -> login(call);
+            case "/login.js" -> file(call);
             case "/metrics" -> metrics(call);
             default -> {
                 var _ =
@@ -116,8 +117,8 @@ public final class Dashboard {
             call.answer(401, "text/plain", "Log in with: keelfs dashboard\n");
         } else if (!call.method().equals(method)) {
             call.answer(405, "text/plain", method + " only\n");
-        } else if (method.equals("POST") && call.header(OWN_PAGE).isEmpty()) {
-            call.answer(403, "text/plain", "not from the dashboard\n");
+        } else if (!call.path().matches("/|/[\\w.-]+\\.\\w+") && !hasPageKey(call)) {
+            call.answer(403, "text/plain", "Log in with: keelfs dashboard\n");
         } else if (!visit.keep()) {
             call.answer(503, "text/plain", "too many pages are open\n");
         } else {
@@ -139,14 +140,27 @@ public final class Dashboard {
         }
     }
 
-    private @Nullable String user(HttpCall call) {
+    private static Stream<String> cookies(HttpCall call) {
         return Stream.of(call.header("Cookie").split(";"))
                 .map(String::strip)
                 .filter(cookie -> cookie.startsWith(COOKIE + "="))
-                .map(cookie -> logins.userOf(cookie.substring(COOKIE.length() + 1)))
-                .filter(java.util.Objects::nonNull)
-                .findFirst()
-                .orElse(null);
+                .map(cookie -> cookie.substring(COOKIE.length() + 1));
+    }
+
+    /** The first cookie of a login, or an empty text. */
+    private String cookie(HttpCall call) {
+        return cookies(call).filter(cookie -> logins.userOf(cookie) != null).findFirst().orElse("");
+    }
+
+    private @Nullable String user(HttpCall call) {
+        return logins.userOf(cookie(call));
+    }
+
+    /** An EventSource cannot set a header. */
+    private boolean hasPageKey(HttpCall call) {
+        return logins.pageKeyOf(cookie(call)) instanceof String key
+                && DashboardLogins.equal(
+                        key, call.path().equals("/events") ? call.query() : call.header(OWN_PAGE));
     }
 
     /** Turns the token of a link into a cookie. */
@@ -170,7 +184,9 @@ public final class Dashboard {
         call.answer(
                 200,
                 "text/html; charset=utf-8",
-                "<!doctype html><meta http-equiv=refresh content='0;url=/'><a href=/>Keelfs</a>");
+                "<!doctype html><script src=/login.js data-key="
+                        + logins.pageKeyOf(cookie)
+                        + "></script>");
     }
 
     // ---- pages ----

@@ -23,7 +23,7 @@ final class DashboardLogins {
     /** Tokens, and logins. A further one ends the oldest. */
     private static final int GRANTS_MAX = 1_000;
 
-    private record Grant(PeerIdentity user, long untilNs) {}
+    private record Grant(PeerIdentity user, long untilNs, String pageKey) {}
 
     private final Predicate<PeerIdentity> revoked;
     private final Map<String, Grant> tokens = BoundedMap.fifo(GRANTS_MAX);
@@ -54,11 +54,20 @@ final class DashboardLogins {
         return grant == null ? null : grant.user.commonName();
     }
 
+    /**
+     * The second secret of a login, or null. A browser sends a cookie to every port of a host, but
+     * keeps sessionStorage for one origin.
+     */
+    synchronized @Nullable String pageKeyOf(String cookie) {
+        Grant grant = find(logins, cookie);
+        return grant == null ? null : grant.pageKey;
+    }
+
     private String add(Map<String, Grant> grants, PeerIdentity user, long ns) {
         long nowNs = System.nanoTime();
         grants.values().removeIf(grant -> nowNs - grant.untilNs >= 0);
         String secret = secret();
-        grants.put(secret, new Grant(user, nowNs + ns));
+        grants.put(secret, new Grant(user, nowNs + ns, secret()));
         return secret;
     }
 

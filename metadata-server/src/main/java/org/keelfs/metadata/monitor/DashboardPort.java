@@ -2,9 +2,9 @@ package org.keelfs.metadata.monitor;
 
 import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.security.GeneralSecurityException;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
+import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.SSLSocketFactory;
 import org.jspecify.annotations.Nullable;
@@ -13,8 +13,6 @@ import org.keelfs.metrics.Meters;
 import org.keelfs.metrics.Metric;
 import org.keelfs.port.HttpCall;
 import org.keelfs.port.OpenPort;
-import org.keelfs.security.tls.PresentCertificate;
-import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 
@@ -34,7 +32,7 @@ public final class DashboardPort implements AutoCloseable {
      * Starts to listen.
      *
      * @param self name of this server
-     * @param identity the present certificate of the server
+     * @param context has the certificate for browsers
      * @param dashboard that of the present term; null: this server does not lead
      * @param threads runs tasks that wait, each on a thread of its own
      * @throws IOException with a message of one line, when the address cannot be used
@@ -42,7 +40,7 @@ public final class DashboardPort implements AutoCloseable {
     public DashboardPort(
             InetSocketAddress address,
             String self,
-            Supplier<TlsIdentity> identity,
+            SSLContext context,
             Supplier<@Nullable Dashboard> dashboard,
             Supplier<FindLeaderReply> group,
             Executor threads)
@@ -52,12 +50,10 @@ public final class DashboardPort implements AutoCloseable {
         this.group = group;
         followerMeters.gauge(Metric.METADATA_LEADER, () -> 0);
         try {
-            tls = new PresentCertificate(identity).context().getSocketFactory();
+            tls = context.getSocketFactory();
             port = new OpenPort(address, threads, this::serve);
         } catch (IOException e) {
             throw new IOException("dashboard-port: " + address + ": " + e.getMessage(), e);
-        } catch (GeneralSecurityException e) {
-            throw new IOException("the dashboard has no TLS: " + e.getMessage(), e);
         }
     }
 
