@@ -22,8 +22,12 @@ import org.slf4j.LoggerFactory;
 final class QuicConnection extends ChannelDuplexHandler {
     private static final Logger LOG = LoggerFactory.getLogger(QuicConnection.class);
 
+    /** RFC 8446, section 6. */
+    private static final int CERTIFICATE_REVOKED = 44;
+
     private final RpcTransport transport;
     private final Handshake handshake;
+    final QuicBacklog backlog = new QuicBacklog();
     private @Nullable QuicChannel connection;
     private @Nullable QuicStreamChannel stream;
 
@@ -55,6 +59,7 @@ final class QuicConnection extends ChannelDuplexHandler {
         stream = opened;
         opened.config().setAllowHalfClosure(false).setAllocator(transport.allocator());
         transport.prepare(opened, new GatheringWriter(opened), handshake);
+        opened.pipeline().addFirst(backlog);
         var _ = opened.closeFuture().addListener(_ -> close());
     }
 
@@ -62,11 +67,14 @@ final class QuicConnection extends ChannelDuplexHandler {
     public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
         if (event instanceof QuicConnectionCloseEvent closed) {
             if (closed.isTlsError()) {
+                int alert = QuicConnectionCloseEvent.extractTlsError(closed.error());
                 handshake.onBroken(
                         new SSLHandshakeException(
-                                "the peer refuses the certificate (alert "
-                                        + QuicConnectionCloseEvent.extractTlsError(closed.error())
-                                        + ")"));
+                                alert == CERTIFICATE_REVOKED
+                                        ? "the peer refuses the certificate: it is revoked"
+                                        : "the peer refuses the certificate (alert "
+                                                + alert
+                                                + ")"));
             }
             close(); // The codec would wait for three round trips.
         }

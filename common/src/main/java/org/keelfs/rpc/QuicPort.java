@@ -157,9 +157,9 @@ final class QuicPort {
                                                 .addListener(_ -> handshakeBytes.remove(id));
                                 Handshake handshake = acceptor.handshakeOf(connection);
                                 handshake.begin(connection, Handshake.LATE);
-                                connection
-                                        .pipeline()
-                                        .addLast(new QuicConnection(transport, handshake));
+                                var accepted = new QuicConnection(transport, handshake);
+                                connection.pipeline().addLast(accepted);
+                                accepted.backlog.watch(connection);
                             }
                         })
                 .streamHandler(QuicConnection.streamHandler())

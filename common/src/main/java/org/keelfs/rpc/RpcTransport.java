@@ -147,7 +147,7 @@ public final class RpcTransport implements AutoCloseable {
                     RpcStatus.FAILED, "QUIC does not load on this host; use the transport tcp");
         }
         this.tls = TlsContexts.of(identity);
-        this.quicTls = new QuicContexts(identity);
+        this.quicTls = new QuicContexts(identity, this::isRevoked);
         this.certificateUntilMs = identity.certificate().getNotAfter().getTime();
         this.allocator = POOLS.computeIfAbsent(config.eventLoops(), RpcTransport::newPool);
         IoHandlerFactory io =
@@ -250,7 +250,7 @@ public final class RpcTransport implements AutoCloseable {
             throw new IOException("another user has logged in");
         }
         tls = TlsContexts.of(identity);
-        quicTls = new QuicContexts(identity);
+        quicTls = new QuicContexts(identity, this::isRevoked);
         certificateUntilMs = identity.certificate().getNotAfter().getTime();
     }
 

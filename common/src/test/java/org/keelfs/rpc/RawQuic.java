@@ -48,7 +48,7 @@ final class RawQuic extends Socket {
     RawQuic(RpcTransport loops, TlsIdentity identity, InetSocketAddress server) throws Exception {
         var codec =
                 QuicSocket.configure(new QuicClientCodecBuilder())
-                        .sslContext(new QuicContexts(identity).client())
+                        .sslContext(new QuicContexts(identity, _ -> false).client())
                         .build();
         Channel socket =
                 new Bootstrap()

@@ -8,8 +8,12 @@ import java.io.IOException;
 import java.net.Socket;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
+import java.security.cert.CRLReason;
 import java.security.cert.CertificateException;
+import java.security.cert.CertificateRevokedException;
 import java.security.cert.X509Certificate;
+import java.util.Map;
+import java.util.function.Predicate;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.TrustManagerFactory;
@@ -29,6 +33,7 @@ public final class QuicContexts {
     private static final String REFUSAL = "keelfs.refusal";
 
     private final TlsIdentity identity;
+    private final Predicate<PeerIdentity> revoked;
 
     @GuardedBy("this")
     private @Nullable QuicSslContext client;
@@ -36,7 +41,12 @@ public final class QuicContexts {
     @GuardedBy("this")
     private @Nullable QuicSslContext server;
 
-    public QuicContexts(TlsIdentity identity) {
+    /**
+     * @param revoked whether a certificate is revoked. Its holder must not get as far as a stream,
+     *     whose buffer it could fill
+     */
+    public QuicContexts(TlsIdentity identity, Predicate<PeerIdentity> revoked) {
+        this.revoked = revoked;
         this.identity = identity;
     }
 
@@ -107,7 +117,7 @@ public final class QuicContexts {
     }
 
     /** The JDK's checks. A refusal is noted in the session. */
-    private static final class NotingTrust extends X509ExtendedTrustManager {
+    private final class NotingTrust extends X509ExtendedTrustManager {
         private final X509TrustManager checks;
 
         NotingTrust(X509TrustManager checks) {
@@ -152,6 +162,13 @@ public final class QuicContexts {
         public void checkClientTrusted(X509Certificate[] chain, String type)
                 throws CertificateException {
             checks.checkClientTrusted(chain, type);
+            if (revoked.test(PeerIdentity.of(chain[0]))) {
+                throw new CertificateRevokedException(
+                        chain[0].getNotBefore(),
+                        CRLReason.UNSPECIFIED,
+                        chain[0].getIssuerX500Principal(),
+                        Map.of());
+            }
         }
 
         @Override

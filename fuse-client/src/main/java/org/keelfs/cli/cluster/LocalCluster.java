@@ -283,6 +283,7 @@ final class LocalCluster {
                 "name: " + plain(name),
                 "host: " + plain(address.getHostString()),
                 "port: " + address.getPort(),
+                ConfigFiles.NO_QUIC,
                 "metrics-port: " + (metricsPort == address.getPort() ? freePort() : metricsPort),
                 place,
                 "data-dir: " + ConfigFiles.quoted(paths.data().resolve(name)),

@@ -49,6 +49,9 @@ public record ConfigFiles(InstallPaths paths) {
     /** Port of the metadata server, unless another one is asked for. */
     public static final int METADATA_PORT = 7440;
 
+    /** For each new server. The default is true, for the configurations of release 0.1.0. */
+    public static final String NO_QUIC = "quic: false";
+
     /** Storage nodes get the free ports from here on. */
     private static final int NODE_PORT = 7450;
 
@@ -156,6 +159,7 @@ public record ConfigFiles(InstallPaths paths) {
                 "name: " + name,
                 "host: " + quoted(host),
                 "port: " + port,
+                NO_QUIC,
                 more,
                 "authority: " + quoted(paths.pki()),
                 "data-dir: " + quoted(paths.data().resolve(name)),
@@ -193,6 +197,7 @@ public record ConfigFiles(InstallPaths paths) {
                 "name: " + name,
                 "host: " + quoted(host),
                 "port: " + freePort(host, NODE_PORT),
+                NO_QUIC,
                 rack.isEmpty() ? "# rack: rack1" : "rack: " + quoted(rack),
                 "hostname: " + quoted(host),
                 "data-dir: " + quoted(storeOn(disk)),

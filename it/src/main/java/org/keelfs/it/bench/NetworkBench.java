@@ -46,7 +46,8 @@ public final class NetworkBench {
         try (var network = FarNetwork.make();
                 Cluster cluster =
                         BenchCluster.start(
-                                Cluster.builder().reachableFrom(network), Path.of(args[0]))) {
+                                Cluster.builder().setting("quic", "true").reachableFrom(network),
+                                Path.of(args[0]))) {
             var bench = new NetworkBench(cluster, network, time, Integer.parseInt(args[2]));
             for (MountVariant variant :
                     lines.stream().flatMap(line -> line.mounts().stream()).distinct().toList()) {

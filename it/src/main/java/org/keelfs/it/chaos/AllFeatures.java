@@ -70,6 +70,7 @@ final class AllFeatures implements AutoCloseable {
     List<ChaosJob> start(Path local) throws IOException {
         disks.mount();
         cluster.environment().put(ConfigFile.environmentName("relay"), "on");
+        cluster.environment().put(ConfigFile.environmentName("quic"), "true");
         // A large cache would fill during the whole run, and look like a leak.
         cluster.environment().put(ConfigFile.environmentName("clean-cache"), "32M");
         cluster.up();
@@ -95,6 +96,7 @@ final class AllFeatures implements AutoCloseable {
         ChaosCommands bob = person("bob");
         alice.require("login " + admin.require("user add alice"));
         bob.require("login " + admin.require("user add bob"));
+        admin.require("quota set --new-private-volumes --size 100G --files 1000000");
         alice.require("volume create %s --private".formatted(PRIVATE));
         bob.require("volume accept " + alice.require("volume grant %s bob".formatted(PRIVATE)));
         for (String user : List.of("alice", "bob")) {

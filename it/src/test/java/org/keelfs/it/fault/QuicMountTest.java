@@ -46,7 +46,10 @@ final class QuicMountTest {
     void aMountKeepsItsSessionAtANewAddressAndABlockedPortIsNamed() throws IOException {
         try (var network = FarNetwork.make();
                 var cluster =
-                        Cluster.builder().reachableFrom(network).start(directory.resolve("run"))) {
+                        Cluster.builder()
+                                .setting("quic", "true")
+                                .reachableFrom(network)
+                                .start(directory.resolve("run"))) {
             assertFalse(hasLoadedQuic(cluster, "metadata1") || hasLoadedQuic(cluster, "node1"));
             Path far = cluster.startFar("mount2", network, "transport=quic");
             assertTrue(hasLoadedQuic(cluster, "metadata1"));

@@ -85,6 +85,7 @@ final class DashboardTest {
     void start() throws IOException {
         cluster =
                 Cluster.builder()
+                        .setting("quic", "true")
                         .nodes(NODES)
                         .mounts(2)
                         // A paused mount must keep its lease while the test looks.
@@ -483,6 +484,7 @@ final class DashboardTest {
             browser.await("#outcome", "group join staff alice");
             submit("role-grant", "name", "staff", "role", "writer");
             browser.await("#roles", "writer");
+            cluster.admin("quota", "set", "--new-private-volumes", "--size", "100G").orThrow();
             String script =
                     "export XDG_CONFIG_HOME='%s'; keelfs='%s/scripts/keelfs'; echo her-password | $keelfs login %s; $keelfs whoami; echo her-password | $keelfs volume create diary --private --password-file -; $keelfs block create secret-disk --size 1M --volume diary; $keelfs pack rule /block-devices --parity xor --dedup secret-pattern --volume diary";
             String self =

@@ -60,7 +60,8 @@ final class NetworkSmokeTest {
                 exec unshare ${user:-} --net --pid --kill-child --mount-proc bash script
                 """;
         // This cluster does not start. It has the environment for the classes of this build.
-        try (Cluster unused = Cluster.builder().prepare(directory.resolve("run"))) {
+        try (Cluster unused =
+                Cluster.builder().setting("quic", "true").prepare(directory.resolve("run"))) {
             unused.environment().put("CHECKOUT", System.getProperty("keelfs.root"));
             Shell.bash(directory, unused.environment(), command, Duration.ofMinutes(10)).orThrow();
         }
