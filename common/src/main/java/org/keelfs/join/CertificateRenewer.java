@@ -121,10 +121,29 @@ public final class CertificateRenewer implements AutoCloseable {
             long pauseMs;
             do {
                 pauseMs = renewIfDue();
-            } while (!ended.await(pauseMs, TimeUnit.MILLISECONDS));
+            } while (pause(pauseMs));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
+    }
+
+    /**
+     * Ends early after a change of the file: a new password revokes the certificate of a running
+     * mount. Returns false after the close.
+     */
+    private boolean pause(long ms) throws InterruptedException {
+        long changedMs = file.toFile().lastModified();
+        for (long leftMs = ms; leftMs > 0; leftMs -= PAUSE_MIN_MS) {
+            // The key may follow a moment later.
+            boolean changed = file.toFile().lastModified() != changedMs;
+            if (ended.await(PAUSE_MIN_MS, TimeUnit.MILLISECONDS)) {
+                return false;
+            }
+            if (changed) {
+                break;
+            }
+        }
+        return true;
     }
 
     /** Returns the time until the next look, ms. */

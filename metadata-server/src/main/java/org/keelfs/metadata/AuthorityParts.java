@@ -135,7 +135,14 @@ final class AuthorityParts implements AutoCloseable {
                         new JoinPort.JoinHandlers(
                                 new JoinService(
                                         issued, ready, transport::isRevoked, Clock.SYSTEM, alerts),
-                                new LoginService(issued, ready, Clock.SYSTEM, audit)));
+                                new LoginService(
+                                        issued,
+                                        ready,
+                                        Clock.SYSTEM,
+                                        audit,
+                                        () ->
+                                                StartNote.refuse(
+                                                        config, transport, issued.revocations()))));
         leading.set(term);
         return () -> leading.compareAndSet(term, null);
     }

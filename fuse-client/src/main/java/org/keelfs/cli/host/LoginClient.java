@@ -37,7 +37,7 @@ public record LoginClient(LoginToken token) {
     }
 
     /** Fetches her wallet. */
-    private OpenWallet open(LoginSecret password) throws IOException, InterruptedException {
+    public OpenWallet open(LoginSecret password) throws IOException, InterruptedException {
         ByteString encrypted = ask(request(password)).reply().getWallet();
         return new OpenWallet(password, encrypted, decrypt(password, encrypted));
     }
@@ -77,6 +77,21 @@ public record LoginClient(LoginToken token) {
     public void replace(OpenWallet old, LoginSecret next, WalletValue content)
             throws IOException, InterruptedException {
         var _ = ask(request(old.secret()).mergeLogin(change(old, next, content)));
+    }
+
+    /** The same, and ends all her logins. This device gets a new one. */
+    public void replaceAndLogIn(
+            OpenWallet old, LoginSecret next, WalletValue content, LoginFiles files)
+            throws IOException, InterruptedException {
+        var _ =
+                logIn(
+                        request(old.secret())
+                                .mergeLogin(
+                                        change(old, next, content).toBuilder()
+                                                .setEndsLogins(true)
+                                                .build()),
+                        next,
+                        files);
     }
 
     /** Logs in with her password, and returns her wallet. */

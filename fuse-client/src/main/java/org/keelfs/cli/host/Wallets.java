@@ -60,12 +60,9 @@ public final class Wallets {
     /** The copy that her recovery code opens. Null: the wallet has no private volume. */
     static @Nullable RecoveryCopy copyOf(WalletValue wallet) {
         var copy = WalletValue.newBuilder();
-        privateSecrets(wallet)
-                .forEach(
-                        (volume, secret) ->
-                                copy.addSecretsBuilder()
-                                        .setVolume(volume)
-                                        .setPassword(secret.text()));
+        wallet.getSecretsList().stream()
+                .filter(each -> SlotSecret.parse(each.getPassword()) != null)
+                .forEach(copy::addSecrets);
         if (copy.getSecretsCount() == 0) {
             return null;
         }

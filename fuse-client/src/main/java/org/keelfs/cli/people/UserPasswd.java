@@ -1,14 +1,20 @@
 package org.keelfs.cli.people;
 
+import com.google.protobuf.ByteString;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.host.LoginClient;
 import org.keelfs.cli.host.LoginFiles;
 import org.keelfs.cli.host.SecretInput;
+import org.keelfs.cli.host.Wallets;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.crypto.LoginSecret;
+import org.keelfs.crypto.OneTimeSecret;
+import org.keelfs.crypto.TypedSecrets;
 import org.keelfs.wire.proto.PeopleProto.PeopleAction;
+import org.keelfs.wire.proto.PeopleProto.WalletValue;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -17,7 +23,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "passwd",
         description = {
-            "Changes your own password. Your logins go on.",
+            "Changes your own password, and prints a new recovery code. The logins of your other devices end. Unmount first: a mount can lose unsaved changes.",
             "With USER, an administrator resets her password and prints a new token. Her logins end, and her wallet is lost: name her volumes with --volume. Her private volumes need her recovery code. A disabled user stays disabled."
         })
 final class UserPasswd implements Callable<Integer> {
@@ -41,11 +47,17 @@ final class UserPasswd implements Callable<Integer> {
             description = "Has your new password" + SecretInput.SOURCES)
     @Nullable Path newPasswordFile;
 
+    @Option(
+            names = "--keep-logins",
+            description =
+                    "All your logins and mounts go on. Only for a password that nobody else knows.")
+    boolean keepsLogins;
+
     @Override
     public Integer call() throws Exception {
         if (name == null
                 ? !token.volumes.isEmpty()
-                : passwordFile != null || newPasswordFile != null) {
+                : passwordFile != null || newPasswordFile != null || keepsLogins) {
             throw new CliException(
                     ExitCode.USAGE,
                     "a reset takes USER and --volume; a change of your own password takes the password files");
@@ -56,11 +68,27 @@ final class UserPasswd implements Callable<Integer> {
         }
         var client = new LoginClient(LoginFiles.ofThisUser().address());
         LoginClient.OpenWallet wallet = client.open(passwordFile);
-        client.replace(
-                wallet,
-                client.secretOf(SecretInput.newLoginPassword(newPasswordFile)),
-                wallet.content());
-        System.err.println("your password is changed");
+        LoginSecret next = client.secretOf(SecretInput.newLoginPassword(newPasswordFile));
+        // The old password opens the old wallet, and so the old code.
+        byte[] code = OneTimeSecret.random().bytes();
+        WalletValue content =
+                wallet.content().toBuilder().setRecoveryCode(ByteString.copyFrom(code)).build();
+        // First, because the answer of the server can be lost.
+        System.err.printf(
+                "recovery code: %s%nIt belongs to the new password. Keep it on paper.%n",
+                TypedSecrets.format(code));
+        if (keepsLogins) {
+            client.replace(wallet, next, content);
+        } else {
+            client.replaceAndLogIn(wallet, next, content, LoginFiles.ofThisUser());
+        }
+        System.err.println(
+                "your password is changed"
+                        + (keepsLogins ? "" : "; log in again on your other devices"));
+        if (!Wallets.privateSecrets(content).isEmpty()) {
+            System.err.println(
+                    "If somebody knew the old password, the owner of each of your private volumes runs `keelfs volume rekey VOLUME --new-secret`.");
+        }
         return ExitCode.OK;
     }
 }

@@ -1,5 +1,6 @@
 package org.keelfs.cli.people;
 
+import com.google.protobuf.ByteString;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -15,6 +16,7 @@ import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.session.AdminConnection;
 import org.keelfs.crypto.OneTimeSecret;
+import org.keelfs.crypto.SlotSecret;
 import org.keelfs.crypto.TypedSecrets;
 import org.keelfs.wire.proto.PeopleProto.WalletValue;
 import picocli.CommandLine.Command;
@@ -52,12 +54,15 @@ final class UserRecover implements Callable<Integer> {
             var client = new LoginClient(files.address());
             LoginClient.OpenWallet present = client.open(passwordFile);
             WalletValue wallet = present.content();
-            for (var old : Wallets.privateSecrets(client.recovered(present, code)).entrySet()) {
+            for (var old : client.recovered(present, code).getSecretsList()) {
                 // The volume may be gone, or she may have got a new secret since.
-                if (old.getValue().open(server.readKeys(old.getKey()).getSlot(), old.getKey())
-                        != null) {
-                    wallet = Wallets.with(wallet, old.getKey(), old.getValue().text());
-                    names.add(old.getKey());
+                ByteString slot = server.readKeys(old.getVolume()).getSlot();
+                for (String text : List.of(old.getPassword(), old.getNextPassword())) {
+                    if (SlotSecret.parse(text) instanceof SlotSecret secret
+                            && secret.open(slot, old.getVolume()) != null) {
+                        wallet = Wallets.with(wallet, old.getVolume(), text);
+                        names.add(old.getVolume());
+                    }
                 }
             }
             if (names.isEmpty()) {

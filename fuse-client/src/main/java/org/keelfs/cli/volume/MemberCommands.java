@@ -1,11 +1,14 @@
 package org.keelfs.cli.volume;
 
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Printable;
+import org.keelfs.cli.host.SecretInput;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
@@ -70,15 +73,35 @@ final class MemberCommands {
                 "A volume needs this when a restore of the metadata has undone a revocation. You then grant each member anew."
             })
     static final class Rekey implements Callable<Integer> {
+        @Option(
+                names = "--new-secret",
+                description =
+                        "For a leaked password or token: also replaces your secret, and drops all members. Unmount the volume first. After an interruption, run the command again.")
+        boolean newSecret;
+
+        @Option(
+                names = "--password-file",
+                paramLabel = "FILE",
+                description = "With --new-secret: has your password" + SecretInput.SOURCES)
+        @Nullable Path passwordFile;
+
         @Parameters(paramLabel = "VOLUME", description = VOLUME)
         String name = "";
 
         @Override
         public Integer call() throws Exception {
             try (var volume = PrivateVolume.of(name)) {
-                SlotChange change = volume.begin(volume.read());
-                change.advance();
-                volume.commit(change);
+                if (newSecret) {
+                    volume.replaceSecret(passwordFile);
+                    System.err.println(
+                            "log in again on your other devices, and mount "
+                                    + name
+                                    + " anew everywhere");
+                } else {
+                    SlotChange change = volume.begin(volume.read());
+                    change.advance();
+                    volume.commit(change);
+                }
                 volume.awaitMounts();
             }
             System.err.println(name + " has a new key");

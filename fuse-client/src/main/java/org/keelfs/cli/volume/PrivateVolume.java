@@ -135,6 +135,49 @@ record PrivateVolume(LoginFiles files, AdminConnection server, String name)
         }
     }
 
+    /**
+     * Gives the owner a new secret and a new seed, and drops all other members. The wallet has both
+     * secrets meanwhile. So a second run finds the key after an interruption.
+     */
+    void replaceSecret(@Nullable Path passwordFile) throws IOException, InterruptedException {
+        ReadKeysReply present = read();
+        var client = new LoginClient(files.address());
+        LoginClient.OpenWallet wallet = client.open(passwordFile);
+        SlotSecret unfinished =
+                wallet.content().getSecretsList().stream()
+                        .filter(each -> each.getVolume().equals(name))
+                        .findAny()
+                        .map(each -> SlotSecret.parse(each.getNextPassword()))
+                        .orElse(null);
+        if (unfinished != null && unfinished.open(present.getSlot(), name) != null) {
+            keep(client, wallet, unfinished);
+            wallet = client.open(wallet.secret());
+        }
+        var _ = begin(present);
+        // The secret of an earlier run may be older than the present password.
+        var secret = SlotSecret.random();
+        var both =
+                Wallets.with(
+                        wallet.content(),
+                        name,
+                        Objects.requireNonNull(files.privateSecret(name)).text())
+                        .toBuilder();
+        both.getSecretsBuilder(0).setNextPassword(secret.text());
+        if (unfinished != null) {
+            // That run may still arrive at the server. It fails when the slot is another one.
+            commit(begin(present));
+            present = read();
+        }
+        client.replace(wallet, wallet.secret(), both.build());
+        PrivateKeys keys = open(present);
+        var change =
+                new SlotChange(
+                        present, secret, keys.forNewOwner(), files.seen(name).generation(keys));
+        change.advance();
+        commit(change);
+        keep(client, client.open(wallet.secret()), secret);
+    }
+
     /** Returns when no mount writes under an older generation. */
     void awaitMounts() throws InterruptedException {
         long deadlineNs = System.nanoTime() + MOUNTS_NS;

@@ -79,7 +79,7 @@ final class KeyKeeper {
     private FsException noKey() {
         return new FsException(
                 Errno.EKEYREJECTED,
-                "your secret does not open the volume '%s': run `keelfs login`, or accept a new token"
+                "your secret does not open the volume '%s': run `keelfs login`, accept a new token, or finish `keelfs volume rekey --new-secret`"
                         .formatted(volume));
     }
 

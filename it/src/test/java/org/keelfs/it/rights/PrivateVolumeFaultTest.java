@@ -38,6 +38,7 @@ final class PrivateVolumeFaultTest {
         devices.run(
                 """
         on alice login $(admin user add alice) 2>first-login; on bob login $(admin user add bob)
+        admin quota set --new-private-volumes --size 100G --files 1000000
         on alice volume create diary --private --replicas 1
         echo before | device alice put - /file
         on bob volume accept $(on alice volume grant diary bob)
@@ -114,6 +115,7 @@ final class PrivateVolumeFaultTest {
                     "timeout 8 qemu-io -f raw \"nbd+unix:///?socket=$HOME/nbd\" -c 'write 0 4k'";
             devices.run(
                     """
+        admin quota set --new-private-volumes --size 100G --files 1000000
         on alice login $(admin user add alice); on alice volume create diary --private --replicas 1
         on alice block create disk --size 1M --shared
         XDG_CONFIG_HOME=$HOME/alice keelfs block serve disk --socket $HOME/nbd >serve.log 2>&1 </dev/null &
@@ -150,6 +152,29 @@ final class PrivateVolumeFaultTest {
         fails "" timeout -s KILL 60 cat carol.mnt/file
         same "" "$(grep -h 'wrong tag' alice.log bob.log || true)"
         """);
+        }
+    }
+
+    @Test
+    void aLeakedPasswordOpensNothingLater() {
+        try (var devices = start(1)) {
+            devices.run(
+                    "on carol login $(admin user add carol); fails 'first allows' on carol volume create own --private");
+            share(devices);
+            devices.run(
+                    """
+                    cp -r alice thief; code=$(on thief user recovery-code); old=$(cat thief/keelfs/volumes/diary)
+                    printf 'her-password\\nnext-password\\n' | device alice user passwd; PASSWORD=next-password
+                    fails revoked device thief get /file -
+                    [[ $(on alice user recovery-code) != "$code" ]]
+                    on alice volume rekey diary --new-secret
+                    echo after | device alice put - /later; same before $(on alice get /file -)
+                    fails diary on bob get /later -
+                    echo $old >alice/keelfs/volumes/diary; fails "does not open" on alice get /later -
+                    on alice login; same after $(on alice get /later -)
+                    token=$(on alice volume grant diary bob); unset PASSWORD
+                    on bob volume accept $token; same after $(on bob get /later -)
+                    """);
         }
     }
 }

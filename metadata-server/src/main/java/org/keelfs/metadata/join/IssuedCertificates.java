@@ -11,12 +11,14 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Futures;
 import org.keelfs.metadata.log.LocalLog;
@@ -26,6 +28,7 @@ import org.keelfs.metadata.log.Transaction;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.schema.CertificateRow;
+import org.keelfs.schema.RevocationRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.PeerIdentity;
@@ -110,6 +113,12 @@ public final class IssuedCertificates {
         return await(
                 CompletableFuture.supplyAsync(
                         () -> context.log().read(reader), context.executor()));
+    }
+
+    /** For each revoked name, its {@link RevocationRow#untilMs}. Waits for the executor. */
+    public Map<String, Long> revocations() {
+        return read(Tables::revocations).stream()
+                .collect(Collectors.toMap(RevocationRow::name, RevocationRow::untilMs));
     }
 
     /** Returns the answer when the command is committed. */

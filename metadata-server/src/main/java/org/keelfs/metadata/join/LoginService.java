@@ -29,13 +29,20 @@ public final class LoginService {
     private final BooleanSupplier ready;
     private final Clock clock;
     private final AuditSink audit;
+    private final Runnable refuseRevoked;
     private final GuessDelays delays = new GuessDelays();
 
     /**
      * @param ready whether the tables are known to be no older copy; runs on the service's executor
+     * @param refuseRevoked puts the revocations of the tables into effect
      */
     public LoginService(
-            IssuedCertificates issued, BooleanSupplier ready, Clock clock, AuditSink audit) {
+            IssuedCertificates issued,
+            BooleanSupplier ready,
+            Clock clock,
+            AuditSink audit,
+            Runnable refuseRevoked) {
+        this.refuseRevoked = refuseRevoked;
         this.issued = issued;
         this.ready = ready;
         this.clock = clock;
@@ -52,6 +59,9 @@ public final class LoginService {
                 return JoinReply.newBuilder().setRetry(true).build();
             }
             LoginTransaction.LoggedIn user = commit(request, checkedHash(request, from));
+            if (request.getLogin().getEndsLogins()) {
+                refuseRevoked.run();
+            }
             Runnable record =
                     () -> audit.onEvent(who, "login", purpose(request) + " from " + from, null);
             if (!request.getLogin().getNewProof().isEmpty()) {

@@ -8,11 +8,13 @@ import java.util.Set;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.metadata.log.Transaction;
+import org.keelfs.metadata.transaction.RevokeTransaction;
 import org.keelfs.schema.LoginRow;
 import org.keelfs.schema.PersonRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
+import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.LoginRequest;
 
 /**
@@ -46,6 +48,9 @@ public record LoginTransaction(LoginRequest request, byte[] checked, long nowMs)
             throw new FsException(Errno.EACCES, "the user '" + name + "' is disabled");
         }
         long issuedMs = Math.max(nowMs, person.enabledMs());
+        if (request.getEndsLogins()) {
+            issuedMs = endLogins(tables, person, Math.max(issuedMs, login.issuedMs()));
+        }
         LoginRow next = changed(login, Math.max(issuedMs, login.issuedMs()));
         tables.people().putLogin(name, next);
         var holder =
@@ -61,6 +66,22 @@ public record LoginTransaction(LoginRequest request, byte[] checked, long nowMs)
                 next.wallet(),
                 next.tokenUntilMs() == 0,
                 next.copies().getOrDefault(request.getOtherCopy(), ByteString.EMPTY));
+    }
+
+    /**
+     * Returns the time of issue for her next certificate. Users leave half of the revocations to
+     * administrators.
+     */
+    private static long endLogins(Tables tables, PersonRow person, long untilMs) {
+        String name = PeerIdentity.nameOfPerson(person.name());
+        FsException.require(
+                new Accounts(tables).revokedUntilMs(name) >= 0
+                        || tables.revocations().size() < MessageLimits.REVOCATIONS_MAX / 2,
+                Errno.ENOSPC,
+                "too many names are revoked: add --keep-logins, or let an administrator reset your password");
+        var _ = new RevokeTransaction(name, untilMs).apply(tables);
+        tables.people().putPerson(person.withEnabledMs(untilMs + 1));
+        return untilMs + 1;
     }
 
     private LoginRow changed(LoginRow login, long issuedMs) {
