@@ -1,5 +1,7 @@
 package org.keelfs.security.capability;
 
+import org.keelfs.register.RegisterRequest;
+
 /** Bits of {@code Capability.rights}. */
 public final class CapabilityRights {
     /** Allows READ, PROBE and STAMPS. */
@@ -26,5 +28,27 @@ public final class CapabilityRights {
      */
     public static final int FILL = 16;
 
+    /**
+     * What a node gets at its peers in a real epoch. With SEAL for one peer, the two would be a
+     * majority.
+     */
+    public static final int OF_PEER = READ;
+
     private CapabilityRights() {}
+
+    /** The rights of which each one allows this request. */
+    public static int allowing(RegisterRequest request) {
+        return switch (request) {
+            case RegisterRequest.Read _ -> READ;
+            case RegisterRequest.Probe _ -> READ | WRITE;
+            // The client that may seal decides the values anyway.
+            case RegisterRequest.Write write -> write.repair() ? WRITE | SEAL : WRITE;
+            case RegisterRequest.Stamps _ -> READ | SEAL | HEAL;
+            case RegisterRequest.Promise _,
+                    RegisterRequest.Fetch _,
+                    RegisterRequest.Stage _,
+                    RegisterRequest.Install _ ->
+                    SEAL | HEAL;
+        };
+    }
 }

@@ -7,9 +7,11 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SessionId;
+import org.keelfs.model.Timestamp;
 import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.ChunkGrant.Mode;
 import org.keelfs.register.CounterSource;
+import org.keelfs.register.Digest;
 import org.keelfs.register.Membership;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
@@ -17,10 +19,12 @@ import org.keelfs.register.SealOutcome;
 import org.keelfs.register.SealPlan;
 import org.keelfs.register.SealRound;
 import org.keelfs.register.StampRun;
+import org.keelfs.register.ValueRun;
 import org.keelfs.register.WholeChunk;
 import org.keelfs.replicaset.CatchUp;
 import org.keelfs.replicaset.ReplicaPull;
 import org.keelfs.schema.ChunkRow;
+import org.keelfs.security.capability.CapabilityRights;
 
 /**
  * Drives changes of the replica set, as the metadata server's healer does. Gives up waiting at
@@ -235,6 +239,7 @@ final class SimHealing {
         if (cluster.scheduler.chance(50)) {
             others.remove(cluster.scheduler.below(others.size()));
         }
+        others.stream().limit(1).forEach(peer -> lie(row, member, peer));
         var question = new RegisterRequest.Stamps(row.id(), row.epoch(), cluster.whole());
         ReplicaPull pull = cluster.rules.pull(question);
         for (NodeId source : List.copyOf(others)) {
@@ -252,6 +257,26 @@ final class SimHealing {
                             }
                         }
                     });
+        }
+    }
+
+    /**
+     * A lying node tries its capability for everything that would erase the replica of one peer.
+     */
+    private void lie(ChunkRow row, SimNode liar, NodeId peer) {
+        var nothing = List.of(new ValueRun(cluster.whole(), Timestamp.ZERO, null));
+        var late = new Timestamp(row.epoch(), Integer.MAX_VALUE, 1);
+        for (RegisterRequest erase :
+                List.of(
+                        new RegisterRequest.Install(row.id(), row.epoch(), nothing, Digest.EMPTY),
+                        new RegisterRequest.Write(
+                                row.id(), row.epoch(), cluster.whole(), late, null, true),
+                        new RegisterRequest.Write(
+                                row.id(), row.epoch(), cluster.whole(), late, null, false))) {
+            if ((cluster.rules.rightsOfPeer() & CapabilityRights.allowing(erase)) != 0) {
+                cluster.trace("%s lies: %s", liar.id, erase);
+                ask(row, liar, peer, erase, _ -> {});
+            }
         }
     }
 

@@ -262,7 +262,8 @@ final class MoveDriver {
                     subject -> {
                         var order = copying(bytesPerSecond).setRepairSectors(true).setCatchUp(true);
                         ByteString reads =
-                                issuer.describe(row, null, 0, subject, null, CapabilityRights.READ);
+                                issuer.describe(
+                                        row, null, 0, subject, null, CapabilityRights.OF_PEER);
                         lagging.sources().stream()
                                 .filter(node -> !node.equals(member))
                                 .forEach(node -> order.addReplicas(replica(node, reads)));

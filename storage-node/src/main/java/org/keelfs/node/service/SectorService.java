@@ -395,25 +395,14 @@ public final class SectorService {
     private boolean allows(Capability capability, RegisterRequest request) {
         int any =
                 switch (request) {
-                    case RegisterRequest.Read _ -> CapabilityRights.READ;
-                    case RegisterRequest.Probe _ -> CapabilityRights.READ | CapabilityRights.WRITE;
                     case RegisterRequest.Write write when fills(capability, write) ->
                             CapabilityRights.FILL;
-                    // The client that may seal decides the values anyway.
-                    case RegisterRequest.Write write when write.repair() ->
-                            CapabilityRights.WRITE | CapabilityRights.SEAL;
-                    case RegisterRequest.Write write ->
-                            (capability.getRights() & CapabilityRights.WRITE) == 0
-                                            && onlyRepairs(write)
-                                    ? CapabilityRights.SEAL
-                                    : CapabilityRights.WRITE;
-                    case RegisterRequest.Stamps _ ->
-                            CapabilityRights.READ | CapabilityRights.SEAL | CapabilityRights.HEAL;
-                    case RegisterRequest.Promise _,
-                            RegisterRequest.Fetch _,
-                            RegisterRequest.Stage _,
-                            RegisterRequest.Install _ ->
-                            CapabilityRights.SEAL | CapabilityRights.HEAL;
+                    case RegisterRequest.Write write
+                            when !write.repair()
+                                    && (capability.getRights() & CapabilityRights.WRITE) == 0
+                                    && onlyRepairs(write) ->
+                            CapabilityRights.SEAL;
+                    default -> CapabilityRights.allowing(request);
                 };
         // Each epoch has its own staged runs, and a capability covers very many epochs.
         boolean stages =

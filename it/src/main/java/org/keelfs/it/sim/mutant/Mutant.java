@@ -243,6 +243,7 @@ public enum Mutant {
             }),
     /** Nothing is broken, and writers keep their capabilities. */
     NONE_WITH_FORMER_WRITERS(SimRules::new, Mutant::formerWriters),
+    NODE_SEALS_ONE_PEER(ServerMutants.NodeSealsPeer::new, o -> o.pullPercent = 50),
     READS_IN_AN_EXPOSED_EPOCH(
             () -> new ServerMutants.IgnoresExposure(false), o -> o.keepsCapabilities = true),
     SNAPSHOT_KEEPS_AN_EXPOSED_EPOCH(

@@ -19,6 +19,7 @@ import org.keelfs.register.WholeChunk;
 import org.keelfs.schema.ChunkRow;
 import org.keelfs.schema.GarbageRow;
 import org.keelfs.schema.Tables;
+import org.keelfs.security.capability.CapabilityRights;
 
 /** Metadata servers that break one rule. */
 final class ServerMutants {
@@ -153,6 +154,14 @@ final class ServerMutants {
                 }
             }
             return row;
+        }
+    }
+
+    /** A node may seal the peer from which it catches up. */
+    static final class NodeSealsPeer extends SimRules {
+        @Override
+        public int rightsOfPeer() {
+            return super.rightsOfPeer() | CapabilityRights.SEAL;
         }
     }
 
