@@ -44,7 +44,7 @@ public record InodeRow(
 
     /**
      * Bit for a row whose links and attributes are in the usage sums. Rows of release 0.1.0 get it
-     * with their next change.
+     * when they grow by a file.
      */
     public static final int EXTRAS_COUNTED = 8;
 

@@ -96,7 +96,12 @@ public final class StoredTables implements Tables {
 
     @Override
     public void putInode(InodeRow row) {
-        boolean counts = Usage.extraFiles(row) > 0 && MetadataFormat.isNewest(this);
+        boolean counts =
+                Usage.extraFiles(row) > 0
+                        && !(inode(row.id()) instanceof InodeRow old
+                                && !old.hasXattrBit(InodeRow.EXTRAS_COUNTED)
+                                && Usage.extraFiles(old) >= Usage.extraFiles(row))
+                        && MetadataFormat.isNewest(this);
         keys.put(
                 Family.INODE,
                 Keys.of(row.id().value()),

@@ -289,4 +289,27 @@ class AuditChainsTest {
                         "thief has 1001 removals within ten minutes, and had at most 0 in the last week"),
                 alerts());
     }
+
+    @Test
+    void aFloodOfOneUserPushesOutNoLaterEntryOfHerHost() {
+        for (int i = 0; i < 10_000; i++) {
+            append(
+                    "host",
+                    i == 1_000
+                            ? event("unlink", "main:/quiet").setUid(2)
+                            : event("create", "main:/flood").setUid(1));
+        }
+        assertEquals(List.of("main:/quiet"), paths(search().setPath("/quiet")));
+        assertEquals(List.of(), findings());
+    }
+
+    @Test
+    void aPathIsFoundInSnapshotsToo() {
+        append("host", event("read", "main:/.snapshots/daily/pay/list"));
+        append("host", event("read", "main:/.snapshots/pay/other"));
+        for (String wanted : List.of("/pay", "main:/pay/list", "/.snapshots/daily")) {
+            assertEquals(
+                    List.of("main:/.snapshots/daily/pay/list"), paths(search().setPath(wanted)));
+        }
+    }
 }

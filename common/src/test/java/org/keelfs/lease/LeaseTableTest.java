@@ -438,6 +438,16 @@ class LeaseTableTest {
         }
 
         @Test
+        void renewalsOfALimitedSessionDoNotProlongTheGracePeriod() {
+            table.onRestart(Map.of(A, 30 * SECOND, B, 30 * SECOND), now);
+            table.limitReclaim(A);
+            assertTrue(table.onRenew(A, 0, false, now + 30 * SECOND, out));
+            assertTrue(table.onRenew(B, 0, false, now + 30 * SECOND, out));
+            table.onTick(now + 40 * SECOND, out);
+            assertEquals(List.of(A), out.evictions);
+        }
+
+        @Test
         void aSlowStartDoesNotUseUpTheGracePeriod() {
             table.onRestart(Map.of(A, 30 * SECOND), now);
             table.onUnreached(now + 200 * SECOND);

@@ -93,4 +93,36 @@ final class LockLimitsTest {
                     table.onRequest(A, i, new InodeId(i), test, i * SECOND / 1_000, out).status());
         }
     }
+
+    @Test
+    void tooManyComparisonsMakeTheWaitsAskAgain() {
+        var waits = new LockWaits((_, _) -> {});
+        for (int i = 0; i < 2_000; i++) {
+            waits.locks(FILE).put(range(A, i, i));
+            waits.await(FILE, range(B, i, 1), i);
+        }
+        waits.steps.beginInput();
+        waits.unlock(FILE, range(A, 0, 0), out);
+        assertEquals(0, waits.waitCount());
+        assertEquals(List.of(), waits.locks(FILE).held(B));
+    }
+
+    @Test
+    void theSessionsOfOneCertificateHaveOneShare() {
+        var shared = new LockTable(LockTableConfig.forHeap(1 << 20), leases, _ -> "certificate");
+        for (int i = 10; i < 1_000; i++) {
+            var _ =
+                    shared.onRequest(
+                            A,
+                            i,
+                            new InodeId(i),
+                            new LockOp.Lock(range(A, 1, 0), false, 0),
+                            SECOND,
+                            out);
+        }
+        assertEquals(
+                Status.TOO_MANY,
+                shared.onRequest(B, 1, FILE, new LockOp.Lock(range(B, 1, 0), false, 0), SECOND, out)
+                        .status());
+    }
 }

@@ -74,38 +74,20 @@ public final class QuotaBound {
         }
     }
 
-    /**
-     * Marks the commands of a batch that would add an inode, a name or an attribute above the
-     * bound.
-     */
+    /** Marks the commands of a batch that would create an inode above the bound. */
     public static void screen(Tables tables, int volume, List<IssuedCommand> commands) {
-        if (commands.stream()
-                        .allMatch(issued -> parentOfNew(issued) == null && extended(issued) == null)
+        if (commands.stream().allMatch(issued -> parentOfNew(issued) == null)
                 || !tables.usage().hasQuotas(volume)) {
             return;
         }
         QuotaSearch search = search(tables, volume);
         Map<InodeId, Optional<InodeRow>> parents = new LinkedHashMap<>();
-        var growth = new Growth();
+
         long margin = tables.usage().sessionsMax(volume) * FILES_PER_SESSION;
         for (int i = 0; i < commands.size(); i++) {
             IssuedCommand issued = commands.get(i);
             InodeId parent = parentOfNew(issued);
             if (parent == null) {
-                if (extended(issued) instanceof InodeId id
-                        && tables.inode(id) instanceof InodeRow row
-                        && row.volume() == volume
-                        && growth.addsFiles(tables, row, issued)
-                        && isAbove(
-                                quotasOf(
-                                        search,
-                                        volume,
-                                        id,
-                                        row.attributes().uid(),
-                                        row.attributes().gid()),
-                                margin)) {
-                    commands.set(i, issued.withRefusal(Errno.EDQUOT));
-                }
                 continue;
             }
             int gid =
@@ -118,6 +100,36 @@ public final class QuotaBound {
                 commands.set(i, issued.withRefusal(Errno.EDQUOT));
             }
         }
+    }
+
+    /**
+     * The same for links and extended attributes. Only for limited sessions: a mount of release
+     * 0.1.0 reserves no room for them.
+     */
+    public static void screenGrowth(Tables tables, int volume, List<IssuedCommand> commands) {
+        if (commands.stream().allMatch(issued -> extended(issued) == null)
+                || !tables.usage().hasQuotas(volume)) {
+            return;
+        }
+        QuotaSearch search = search(tables, volume);
+        var growth = new Growth();
+        long margin = tables.usage().sessionsMax(volume) * FILES_PER_SESSION;
+        commands.replaceAll(
+                issued ->
+                        extended(issued) instanceof InodeId id
+                                        && tables.inode(id) instanceof InodeRow row
+                                        && row.volume() == volume
+                                        && growth.addsFiles(tables, row, issued)
+                                        && isAbove(
+                                                quotasOf(
+                                                        search,
+                                                        volume,
+                                                        id,
+                                                        row.attributes().uid(),
+                                                        row.attributes().gid()),
+                                                margin)
+                                ? issued.withRefusal(Errno.EDQUOT)
+                                : issued);
     }
 
     private static boolean isAbove(List<QuotaUse> quotas, long margin) {

@@ -210,4 +210,20 @@ final class QuotaTest {
         done
         """);
     }
+
+    @Test
+    void manyNamesAndLargeAttributesCountAsFiles() {
+        run("extras", "touch f; sync .");
+        quota("set /extras --files 4");
+        run(
+                "extras",
+                """
+                setfattr -n user.a -v $(printf %9000s | tr ' ' x) f
+                for i in {2..31}; do ln f $i; done
+                is "$(usage .)" "0 4"
+                refused ln f 32; refused setfattr -n user.b -v $(printf %4000s | tr ' ' x) f
+                setfattr -n user.small -v x f; setfattr -x user.a f; ln f 32
+                rm *; is "$(usage .)" "0 0"
+                """);
+    }
 }

@@ -371,4 +371,38 @@ final class ChangedClientAtNodesTest {
         sh("chmod 600 planted; echo second | dd of=planted conv=notrunc,fsync status=none");
         assertEquals("second\n", stored("planted"));
     }
+
+    @Test
+    void aChmodEndsTheWritesToASharedDevice() throws Exception {
+        cluster.admin("block", "create", "disk", "--size", "1M", "--shared").orThrow();
+        long inode =
+                Long.parseLong(
+                        sh("cd block-devices; chmod 755 .; chmod 666 disk; sync . disk; stat -c %i disk")
+                                .strip());
+        try (var attacker = new RawSession(cluster, "attacker")) {
+            Layout layout =
+                    attacker.layout(inode, false, want -> want.setShared(true).setWrite(true));
+            assertEquals(0, staleReplicas(attacker, layout));
+            // This mode leaves the right, so only the fence can end the epoch.
+            sh("chmod 606 block-devices/disk; sync block-devices/disk");
+            assertTrue(staleReplicas(attacker, layout) >= 2);
+        }
+    }
+
+    @Test
+    void aWriterStagesInNoOlderEpoch() throws Exception {
+        long inode = file("staged", "666");
+        try (var attacker = new RawSession(cluster, "attacker")) {
+            Layout layout =
+                    attacker.layout(inode, true, want -> want.setChange(true).setNewEpoch(true));
+            assertEquals(
+                    REFUSED,
+                    attacker.send(
+                            layout,
+                            new RegisterRequest.Stage(
+                                    new ChunkId(layout.getChunk()),
+                                    layout.getEpoch() - 1,
+                                    List.of(new ValueRun(FIRST, Timestamp.ZERO, null)))));
+        }
+    }
 }

@@ -8,7 +8,9 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -46,7 +48,6 @@ import org.keelfs.wire.proto.MetadataProto.OpenSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.Recall;
 import org.keelfs.wire.proto.MetadataProto.RecallReply;
 import org.keelfs.wire.proto.MetadataProto.RecallRequest;
-import org.keelfs.wire.proto.MetadataProto.RenewReply;
 import org.keelfs.wire.proto.MetadataProto.RenewRequest;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseRequest;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
@@ -65,6 +66,9 @@ final class RawSession implements AutoCloseable {
 
     /** What the next returned lease hands over. */
     volatile List<HandOver> handOvers = List.of();
+
+    /** Whether it ignores recalls. Each renewal claims progress. */
+    volatile boolean keepsLeases;
 
     RawSession(Cluster cluster, String host) throws IOException {
         Path pki = cluster.directory().resolve("pki");
@@ -86,10 +90,15 @@ final class RawSession implements AutoCloseable {
                         OpenSessionRequest.newBuilder().setVolume("main").build(),
                         OpenSessionReply.parser());
         assertEquals("", opened.getMessage());
-        var renew = RenewRequest.newBuilder().setSession(id()).build();
+        var renew = RenewRequest.newBuilder().setSession(id());
         var _ =
                 renewals.scheduleAtFixedRate(
-                        () -> ask(RpcMethod.RENEW, renew, RenewReply.parser()),
+                        () -> {
+                            var _ =
+                                    start(
+                                            RpcMethod.RENEW,
+                                            renew.setProgress(renew.getProgress() + 1).build());
+                        },
                         1,
                         1,
                         TimeUnit.SECONDS);
@@ -101,6 +110,9 @@ final class RawSession implements AutoCloseable {
 
     private void onRecall(RpcRequest call) {
         for (Recall recall : call.decode(RecallRequest.parser()).getRecallsList()) {
+            if (keepsLeases) {
+                break;
+            }
             call.peer()
                     .tell(
                             RpcMethod.RETURN_LEASE,
@@ -123,18 +135,58 @@ final class RawSession implements AutoCloseable {
         }
     }
 
+    /** Makes a call, and does not wait. */
+    CompletableFuture<Void> start(RpcMethod method, MessageLite request) {
+        return server.call(method, request, TIMEOUT_MS).thenAccept(RpcReply::release);
+    }
+
+    OpenSessionReply opened() {
+        return opened;
+    }
+
+    /** The next batch. It acknowledges no answer. */
+    SubmitRequest batch(List<MetadataProto.Command.Builder> commands) {
+        var batch =
+                SubmitRequest.newBuilder()
+                        .setSession(id())
+                        .setServerIncarnation(opened.getServerIncarnation())
+                        .setFirstSequence(sequence + 1);
+        commands.forEach(
+                command ->
+                        batch.addCommands(
+                                command.setCaller(
+                                        CallerValue.newBuilder().setUid(UID).setGid(UID))));
+        sequence += commands.size();
+        return batch.build();
+    }
+
     CommandResult submit(MetadataProto.Command.Builder command) {
-        command.setCaller(CallerValue.newBuilder().setUid(UID).setGid(UID));
-        return ask(
-                        RpcMethod.SUBMIT,
-                        SubmitRequest.newBuilder()
-                                .setSession(id())
-                                .setServerIncarnation(opened.getServerIncarnation())
-                                .setFirstSequence(++sequence)
-                                .addCommands(command)
-                                .build(),
-                        SubmitReply.parser())
-                .getResults(0);
+        return ask(RpcMethod.SUBMIT, batch(List.of(command)), SubmitReply.parser()).getResults(0);
+    }
+
+    /** Sends frames with many copies of a request to all replicas, and waits for no answer. */
+    void flood(Layout layout, RegisterRequest request, int operations, int frames) {
+        for (var replica : layout.getReplicasList()) {
+            RpcClient node =
+                    transport.connectToNode(
+                            replica.getName(), replica.getHost(), replica.getPort(), 1);
+            var frame =
+                    RegisterCodec.encodeRequests(
+                            List.of(replica.getCapability()),
+                            Collections.nCopies(
+                                    operations, new RegisterCodec.Operation(0, request)));
+            for (int i = 0; i < frames; i++) {
+                var _ =
+                        node.call(RpcMethod.SECTORS, frame.message(), TIMEOUT_MS)
+                                .thenAccept(RpcReply::release);
+            }
+        }
+    }
+
+    /** Leaves the session open, as a killed process does. */
+    void disconnect() {
+        renewals.close();
+        transport.close();
     }
 
     /** Takes a lease on a file, and returns the layout of its first chunk. */

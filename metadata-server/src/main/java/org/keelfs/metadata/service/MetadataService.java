@@ -16,6 +16,7 @@ import org.keelfs.rpc.ForwardingRequest;
 import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcHandler;
+import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcStatus;
@@ -83,6 +84,8 @@ public final class MetadataService implements RpcHandler {
         } else if (rpc instanceof SingleCall single
                 && running.putIfAbsent(single.key(), single) != null) {
             rpc.fail(RpcStatus.BUSY, "another " + rpc.method() + " of this certificate runs");
+        } else if (rpc.method() == RpcMethod.RENEW) {
+            sessions.budgets().runRenewal(rpc.callerName(), () -> handle(rpc, handling));
         } else {
             sessions.budgets().run(rpc.callerName(), () -> handle(rpc, handling));
         }

@@ -159,6 +159,9 @@ public final class SessionGate {
                             if (tables.session(new SessionId(request.getSession()))
                                     instanceof SessionRow row) {
                                 rows.admit(tables, row, holder, request, commands);
+                                // Many batches may have waited since their first check.
+                                QuotaBound.screen(tables, row.volume(), commands);
+                                QuotaBound.screenGrowth(tables, row.volume(), commands);
                                 if (request.getCommandsList().stream()
                                         .anyMatch(
                                                 c ->

@@ -17,7 +17,8 @@ import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 
 /**
  * Bounds the answers and the pins that the limited sessions of one certificate keep in the tables.
- * No quota counts them. Confined to the service's executor.
+ * No quota counts them. Commands other than PIN pin only an inode that a quota counts. Confined to
+ * the service's executor.
  */
 final class SessionRows {
     /**
@@ -76,7 +77,9 @@ final class SessionRows {
             own.pins = tables.pinsOf(row.id(), PINS_MAX).size();
             own.pinCommands = 0;
         }
-        boolean isFull = all.values().stream().mapToLong(each -> each.pins).sum() >= PINS_MAX;
+        boolean isFull =
+                all.values().stream().mapToLong(each -> each.pins + each.pinCommands).sum()
+                        >= PINS_MAX;
         for (int i = 0; i < commands.size(); i++) {
             if (commands.get(i).command() instanceof PinCommand pin) {
                 own.pinCommands++;

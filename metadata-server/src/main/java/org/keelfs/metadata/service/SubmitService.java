@@ -43,6 +43,7 @@ import org.keelfs.namespace.NamespaceReads;
 import org.keelfs.namespace.RemoveXattrCommand;
 import org.keelfs.namespace.SetAttributesCommand;
 import org.keelfs.namespace.SetXattrCommand;
+import org.keelfs.rpc.ForwardingRequest;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
@@ -228,8 +229,26 @@ public final class SubmitService {
      * commands get their recorded answers.
      */
     private void beginAgain(Batch batch) {
+        batch.rpc = batch.rpc instanceof ContinuedCall ? batch.rpc : new ContinuedCall(batch.rpc);
         release(batch);
         gate.budgets().run(batch.rpc.callerName(), () -> guarded(batch, () -> clear(batch)));
+    }
+
+    /** The call of a batch that may be applied in part. */
+    private static final class ContinuedCall extends ForwardingRequest {
+        ContinuedCall(RpcRequest rpc) {
+            super(rpc);
+        }
+
+        /** The first attempt has reserved the heap. */
+        @Override
+        public void reserve(long heapBytes) {}
+
+        /** BUSY would tell the mount that nothing was applied. */
+        @Override
+        public void fail(RpcStatus status, String message) {
+            super.fail(status == RpcStatus.BUSY ? RpcStatus.CANCELLED : status, message);
+        }
     }
 
     /** Runs the step when all records so far are durable, or the log has failed. */

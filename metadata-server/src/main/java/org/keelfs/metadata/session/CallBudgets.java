@@ -32,6 +32,9 @@ public final class CallBudgets {
     private final TokenBuckets time = TokenBuckets.ofHalfAThread();
     private final TokenBuckets inodeRanges = new TokenBuckets(INODE_RANGE_NS, INODE_RANGES_BURST);
 
+    /** Renewals that may pass the delayed calls: those of a hundred mounts. */
+    private final TokenBuckets renewals = new TokenBuckets(20_000_000, 100);
+
     /** Tasks of holders without time, in order. The transport bounds the heap of their calls. */
     private final Map<String, Queue<Runnable>> delayed = new LinkedHashMap<>();
 
@@ -54,6 +57,19 @@ public final class CallBudgets {
             runNow(holder, task);
         } else {
             delayed.computeIfAbsent(holder, _ -> new ArrayDeque<>()).add(task);
+        }
+    }
+
+    /**
+     * The same for a renewal. A mount must not lose its leases because another one of its host is
+     * busy.
+     */
+    public void runRenewal(String holder, Runnable task) {
+        if (renewals.hasTokens(holder, clock.nanoTime())) {
+            renewals.take(holder, 1, clock.nanoTime());
+            runNow(holder, task);
+        } else {
+            run(holder, task);
         }
     }
 

@@ -39,4 +39,15 @@ final class GuessDelaysTest {
         assertEquals(1_000, delays.begin("alice", "2001:db8:0:1:5:0:0:2", 0));
         assertEquals(0, delays.begin("alice", "2001:db8:0:2:0:0:0:1", 0));
     }
+
+    @Test
+    void onePasswordIsNotTriedOnAllNames() {
+        for (int i = 0; i < 100; i++) {
+            assertEquals(0, delays.begin("user" + i, "a", 0));
+            delays.onWrong("a", 0);
+        }
+        assertEquals(6_000, delays.begin("alice", "a", 0));
+        assertEquals(0, delays.begin("alice", "b", 0));
+        assertEquals(0, delays.begin("alice", "a", 6_000));
+    }
 }

@@ -29,4 +29,16 @@ final class QuotaLockTest {
         assertFalse(ask(1, 2, true, QuotaLock.TURN_NS));
         assertTrue(ask(1, 1, false, QuotaLock.TURN_NS));
     }
+
+    @Test
+    void aRefusedHolderIsNext() {
+        assertTrue(ask(1, 1, false, 0));
+        holder = "b";
+        assertFalse(ask(1, 2, false, 0));
+        holder = "a";
+        assertFalse(ask(1, 1, true, 0));
+        assertFalse(ask(1, 3, false, 0));
+        holder = "b";
+        assertTrue(ask(1, 2, false, 0));
+    }
 }
