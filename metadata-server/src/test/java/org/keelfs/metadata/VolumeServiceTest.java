@@ -35,6 +35,7 @@ import org.keelfs.namespace.UsageRecount;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.SessionRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.security.tls.Role;
@@ -290,6 +291,12 @@ final class VolumeServiceTest {
         var other = server.mount("other");
         var _ = other.layout(other.create(other.root, "kept").getInode().getInode(), 0, true, 0);
         RawCommands.close(other);
+        var _ =
+                server.connect("admin", Role.ADMIN)
+                        .callAndWait(
+                                Rpcs.SET_QUOTA,
+                                SetQuotaRequest.newBuilder().setFiles(100).build(),
+                                TestServer.TIMEOUT_MS);
         Set<String> before = rowsAtARestart();
         int id = create();
         grantAliceAndStaff();

@@ -118,6 +118,7 @@ final class PackCommandsTest {
         run(
                 """
             echo her-password | keelfs login "$(k user add alice)" --password-file -
+            k quota set --new-private-volumes --size 100G --files 1000000
             echo her-password | keelfs volume create own --private --password-file -
             seq 300000 | keelfs put - secret-directory/file
             keelfs pack rule secret-directory --after 0s --parity xor --dedup 'secret-pattern'

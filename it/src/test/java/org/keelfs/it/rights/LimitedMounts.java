@@ -44,6 +44,7 @@ final class LimitedMounts implements AutoCloseable {
     LimitedMounts(Path directory, Path home) {
         this.home = home;
         this.cluster = Cluster.builder().nodes(1).replicas(1).start(directory.resolve("run"));
+        cluster.admin("quota", "set", "--new-private-volumes", "--size", "100G").orThrow();
     }
 
     /** Makes the host and the person, and starts their mounts. */

@@ -113,6 +113,7 @@ final class PastFilesTest {
         logIn("alice", 1501);
         run(
                 """
+        admin quota set --new-private-volumes --size 100G --files 1000000
         cd $HOME; on alice volume create diary --private --replicas 1
         diary() { device alice "$@" --volume diary; }
         echo dear | diary put - days/monday; diary snapshot create first

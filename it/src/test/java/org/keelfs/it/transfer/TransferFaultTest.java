@@ -73,6 +73,7 @@ final class TransferFaultTest {
         cd $LOCAL; mkdir -p own/dir; echo text >own/dir/file; ln own/dir/file own/hard; ln -s dir own/link
         setfattr -n user.note -v secret own/hard; chmod 4755 own/hard; chmod 555 own/dir
         her login $(k user add alice) <<<her-password >/dev/null
+        k quota set --new-private-volumes --size 100G --files 1000000
         for volume in diary copy; do her volume create $volume --private --replicas 1 <<<her-password; done
         her import own --volume diary; her snapshot create a --volume diary
         her export a --volume diary | her import --volume copy

@@ -12,6 +12,7 @@ import org.keelfs.model.VolumeRole;
 import org.keelfs.schema.Counter;
 import org.keelfs.schema.MemberRow;
 import org.keelfs.schema.PersonRow;
+import org.keelfs.schema.QuotaAccount;
 import org.keelfs.schema.RevocationRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeOwner;
@@ -81,6 +82,10 @@ public record ChangeKeysTransaction(
                                                 digest))) {
             return;
         }
+        FsException.require(
+                tables.usage().quota(QuotaAccount.NEW_PRIVATE_VOLUMES) != null,
+                Errno.EACCES,
+                "an administrator first allows private volumes: keelfs quota set --new-private-volumes --size 100G --files 1000000");
         if (owned.size() >= OWNED_MAX) {
             throw new FsException(
                     Errno.EDQUOT, "a user has up to " + OWNED_MAX + " private volumes");

@@ -23,8 +23,11 @@ import org.keelfs.register.NonVoting;
 import org.keelfs.schema.LoginRow;
 import org.keelfs.schema.NodeRow;
 import org.keelfs.schema.PersonRow;
+import org.keelfs.schema.QuotaAccount;
+import org.keelfs.schema.QuotaRow;
 import org.keelfs.schema.RevocationRow;
 import org.keelfs.schema.Tables;
+import org.keelfs.schema.Usage;
 import org.keelfs.schema.VolumeRow;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
@@ -116,6 +119,10 @@ final class ChangeKeysTransactionTest {
 
     @BeforeEach
     void share() {
+        tables.usage()
+                .putQuota(
+                        new QuotaRow(
+                                QuotaAccount.NEW_PRIVATE_VOLUMES, new Usage(100, 100), Usage.ZERO));
         tables.putNode(
                 new NodeRow(
                         new NodeId(1),
