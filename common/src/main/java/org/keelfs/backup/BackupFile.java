@@ -1,6 +1,7 @@
 package org.keelfs.backup;
 
 import java.io.BufferedInputStream;
+import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -18,11 +19,14 @@ import java.util.zip.Deflater;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
 import java.util.zip.ZipOutputStream;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FileTrees;
+import org.keelfs.crypto.BackupKey;
 
 /**
- * The file of a backup: a ZIP archive of a directory, then one line with the SHA-256 of the
- * archive. unzip(1) reads it too. The constants name the files in the archive. Stateless.
+ * The file of a backup: a line with the id of its {@link BackupKey}, an encrypted ZIP archive of a
+ * directory, and a line with the SHA-256 of both. Without a key the first line is missing, and
+ * unzip(1) reads the file. The constants name the files in the archive. Stateless.
  */
 public final class BackupFile {
     /** The directory with the database. */
@@ -46,6 +50,8 @@ public final class BackupFile {
     private static final String CHECKSUM = "\nKeelfs metadata backup, SHA-256 ";
     private static final int LAST_LINE_BYTES = CHECKSUM.length() + 64 + 1;
     private static final int BUFFER_BYTES = 64 << 10;
+    private static final String ENCRYPTED = "Keelfs encrypted metadata backup, key ";
+    private static final int FIRST_LINE_BYTES = ENCRYPTED.length() + 8 + 1;
 
     private BackupFile() {}
 
@@ -54,14 +60,18 @@ public final class BackupFile {
      *
      * @param onRead gets the number of bytes that have been read from the directory so far
      */
-    public static void pack(Path directory, OutputStream out, LongConsumer onRead)
+    public static void pack(
+            Path directory, @Nullable BackupKey key, OutputStream out, LongConsumer onRead)
             throws IOException {
         var summed =
                 new DigestOutputStream(out, sha256()) {
                     @Override
                     public void close() {} // The checksum follows.
                 };
-        try (var zip = new ZipOutputStream(summed)) {
+        if (key != null) {
+            summed.write((ENCRYPTED + key.id() + "\n").getBytes(StandardCharsets.US_ASCII));
+        }
+        try (var zip = new ZipOutputStream(key == null ? summed : key.encrypting(summed))) {
             // The database has compressed its files already, with LZ4.
             zip.setLevel(Deflater.BEST_SPEED);
             var buffer = new byte[BUFFER_BYTES];
@@ -105,10 +115,37 @@ public final class BackupFile {
         }
     }
 
-    /** Unpacks a verified backup into an empty directory. The files are not synced. */
-    public static void unpack(Path file, Path directory) throws IOException {
+    /** The {@link BackupKey#id} that a backup names. Null: it is not encrypted. */
+    public static @Nullable String keyId(Path file) throws IOException {
+        try (InputStream in = Files.newInputStream(file)) {
+            String line = new String(in.readNBytes(FIRST_LINE_BYTES), StandardCharsets.ISO_8859_1);
+            return line.matches(ENCRYPTED + "[0-9a-f]{8}\n")
+                    ? line.substring(ENCRYPTED.length()).strip()
+                    : null;
+        }
+    }
+
+    /**
+     * Decrypts a whole backup, and keeps nothing. Throws unless a holder of this key has written
+     * all of it.
+     */
+    public static void authenticate(Path file, BackupKey key) throws IOException {
+        try (InputStream in = archive(file, key)) {
+            in.transferTo(OutputStream.nullOutputStream());
+        } catch (IOException e) {
+            throw new IOException(file + " was changed after it was encrypted", e);
+        }
+    }
+
+    /**
+     * Unpacks a verified backup into an empty directory. The files are not synced.
+     *
+     * @param key null: the backup is not encrypted
+     */
+    public static void unpack(Path file, @Nullable BackupKey key, Path directory)
+            throws IOException {
         Files.createDirectory(directory.resolve(STORE));
-        try (var zip = new ZipInputStream(buffered(file))) {
+        try (var zip = new ZipInputStream(archive(file, key))) {
             for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
                 if (!NAME.matcher(entry.getName()).matches()) {
                     throw new IOException(file + " has a foreign file: " + entry.getName());
@@ -118,8 +155,41 @@ public final class BackupFile {
         }
     }
 
-    private static InputStream buffered(Path file) throws IOException {
-        return new BufferedInputStream(Files.newInputStream(file), BUFFER_BYTES);
+    private static InputStream archive(Path file, @Nullable BackupKey key) throws IOException {
+        long length = Files.size(file) - FIRST_LINE_BYTES - LAST_LINE_BYTES;
+        InputStream in = new BufferedInputStream(Files.newInputStream(file), BUFFER_BYTES);
+        if (key == null) {
+            return in;
+        }
+        try {
+            in.skipNBytes(FIRST_LINE_BYTES);
+            return key.decrypting(new Limited(in, length));
+        } catch (IOException e) {
+            in.close();
+            throw e;
+        }
+    }
+
+    /** Ends before the checksum. */
+    private static final class Limited extends FilterInputStream {
+        private long left;
+
+        Limited(InputStream in, long length) {
+            super(in);
+            left = length;
+        }
+
+        @Override
+        public int read() throws IOException {
+            return left-- <= 0 ? -1 : in.read();
+        }
+
+        @Override
+        public int read(byte[] bytes, int from, int count) throws IOException {
+            int read = left <= 0 ? -1 : in.read(bytes, from, (int) Math.min(count, left));
+            left -= Math.max(0, read);
+            return read;
+        }
     }
 
     private static byte[] lastLine(MessageDigest digest) {

@@ -65,7 +65,8 @@ public interface RpcAuthority {
                         case QUOTA_NOTICE, SYNC_MOUNT, YIELD -> false;
                         case FIND_LEADER -> true;
                         case INSPECT_CHUNKS, LIST_CHUNKS -> false;
-                        case ADD_MEMBER, RECORD_CERTIFICATES -> role == Role.METADATA;
+                        case ADD_MEMBER, RECORD_CERTIFICATES, SET_BACKUP_KEY ->
+                                role == Role.METADATA;
                         case RECALL,
                                 LOCK_NOTICE,
                                 SECTORS,

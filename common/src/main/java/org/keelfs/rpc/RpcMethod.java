@@ -49,6 +49,7 @@ public enum RpcMethod {
     DASHBOARD(111),
     DIAGNOSE(112),
     BACKUP(130),
+    SET_BACKUP_KEY(131),
     CHANGE_PEOPLE(140),
     LIST_PEOPLE(141),
     RESOLVE_NAMES(142),

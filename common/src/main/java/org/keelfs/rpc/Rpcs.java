@@ -105,6 +105,8 @@ import org.keelfs.wire.proto.MetadataProto.RevokeReply;
 import org.keelfs.wire.proto.MetadataProto.RevokeRequest;
 import org.keelfs.wire.proto.MetadataProto.SealedReply;
 import org.keelfs.wire.proto.MetadataProto.SealedRequest;
+import org.keelfs.wire.proto.MetadataProto.SetBackupKeyReply;
+import org.keelfs.wire.proto.MetadataProto.SetBackupKeyRequest;
 import org.keelfs.wire.proto.MetadataProto.StatfsReply;
 import org.keelfs.wire.proto.MetadataProto.StatfsRequest;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
@@ -380,6 +382,14 @@ public final class Rpcs {
     /** Admin to metadata server. */
     public static final Rpc<BackupRequest, BackupReply> BACKUP =
             add(RpcMethod.BACKUP, BackupRequest.class, BackupReply.class, WAITS_FOR_NODES);
+
+    /** A command with the certificate of a metadata server, to the leader. */
+    public static final Rpc<SetBackupKeyRequest, SetBackupKeyReply> SET_BACKUP_KEY =
+            add(
+                    RpcMethod.SET_BACKUP_KEY,
+                    SetBackupKeyRequest.class,
+                    SetBackupKeyReply.class,
+                    WAITS_FOR_NODES);
 
     /** Admin to metadata server. */
     public static final Rpc<ChangePeopleRequest, ChangePeopleReply> CHANGE_PEOPLE =

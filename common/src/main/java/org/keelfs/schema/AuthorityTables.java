@@ -5,6 +5,11 @@ import org.jspecify.annotations.Nullable;
 
 /** The rows of the cluster's certificate authority. */
 public interface AuthorityTables {
+    /** The text of the backup key, or null. Only a new metadata server gets it. */
+    byte @Nullable [] backupKey();
+
+    void putBackupKey(byte[] text);
+
     @Nullable CertificateRow certificate(String name);
 
     /** Certificates with a name greater than this, at most {@code limit}. */

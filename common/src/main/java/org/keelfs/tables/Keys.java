@@ -21,6 +21,7 @@ final class Keys {
     static final byte SECRET = 7;
     static final byte CERTIFICATE = 8;
     static final byte INVITATION = 9;
+    static final byte BACKUP_KEY = 10;
     static final byte METRICS_KEY = 20;
     static final byte SENT_ALERTS = 21;
     static final byte SPACE = 22;

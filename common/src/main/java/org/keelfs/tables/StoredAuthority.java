@@ -13,6 +13,16 @@ import org.keelfs.tables.proto.Rows;
 /** {@link AuthorityTables} over a key space. As thread-safe as the key space. */
 record StoredAuthority(KeySpace keys) implements AuthorityTables {
     @Override
+    public byte @Nullable [] backupKey() {
+        return keys.get(Family.CLUSTER, new byte[] {Keys.BACKUP_KEY});
+    }
+
+    @Override
+    public void putBackupKey(byte[] text) {
+        keys.put(Family.CLUSTER, new byte[] {Keys.BACKUP_KEY}, text);
+    }
+
+    @Override
     public @Nullable CertificateRow certificate(String name) {
         byte[] key = keyOf(name);
         byte[] value = keys.get(Family.CLUSTER, key);

@@ -38,7 +38,7 @@ import picocli.CommandLine.Parameters;
         name = "backup",
         description = {
             "Writes a consistent, compressed copy of all metadata, while the cluster runs.",
-            "Keep the file secret: it has the key of the cluster's authority.",
+            "The file is encrypted under the backup key: it has the key of the cluster's authority.",
             "It has neither the content of files nor the passwords of volumes."
         })
 final class MetadataBackup implements Callable<Integer> {
@@ -55,6 +55,13 @@ final class MetadataBackup implements Callable<Integer> {
     private static final Duration ABANDONED = Duration.ofHours(1);
 
     @Mixin AdminOptions admin = new AdminOptions();
+    @Mixin BackupKeyOption key = new BackupKeyOption();
+
+    @Option(
+            names = "--verify",
+            description =
+                    "Writes nothing: checks that FILE is whole, and that the backup key opens it. Needs no cluster.")
+    boolean verifies;
 
     @Parameters(
             paramLabel = "FILE|DIRECTORY",
@@ -71,11 +78,20 @@ final class MetadataBackup implements Callable<Integer> {
     boolean json;
 
     /** The result, for programs. */
-    record Written(String file, long bytes) {}
+    record Written(String file, long bytes, boolean encrypted) {}
 
     @Override
     public Integer call() throws Exception {
         boolean intoDirectory = Files.isDirectory(target);
+        if (verifies ? intoDirectory || keep != null : key.given != null) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "--verify takes one FILE and no --keep, and --key-file needs --verify");
+        }
+        if (verifies) {
+            var _ = key.verify(target, admin.paths());
+            return report(target);
+        }
         if (keep != null && (keep < 1 || !intoDirectory)) {
             throw new CliException(
                     ExitCode.USAGE, "--keep needs a number from 1, and a directory that exists");
@@ -83,15 +99,29 @@ final class MetadataBackup implements Callable<Integer> {
         // A new cluster on this host must not push out the backups of the old one.
         var authority = TlsIdentity.readCertificate(admin.load().ca());
         String prefix = "keelfs-" + PeerIdentity.fingerprintOf(authority).substring(0, 8) + "-";
-        Path file = intoDirectory ? target.resolve(prefix + now() + ".zip") : target;
+        Path file = intoDirectory ? target.resolve(prefix + now() + ".backup") : target;
         write(file);
         if (keep != null) {
             deleteOld(file, prefix, keep);
         }
+        return report(file);
+    }
+
+    private int report(Path file) throws IOException {
+        String keyId = BackupFile.keyId(file);
+        if (keyId == null) {
+            System.err.println(
+                    "warning: this backup is not encrypted, and anybody could have changed it; see keelfs metadata backup-key");
+        }
         if (json) {
-            JsonOutput.print(new Written(file.toString(), Files.size(file)));
+            JsonOutput.print(new Written(file.toString(), Files.size(file), keyId != null));
         } else {
-            System.out.printf("%s: %s%n", file, Units.bytes(Files.size(file)));
+            System.out.printf(
+                    "%s: %s%s%s%n",
+                    file,
+                    Units.bytes(Files.size(file)),
+                    keyId == null ? "" : ", backup key " + keyId,
+                    verifies ? ", intact" : "");
         }
         return ExitCode.OK;
     }
@@ -157,7 +187,7 @@ final class MetadataBackup implements Callable<Integer> {
                             .sorted(Comparator.reverseOrder())
                             .toList();
         }
-        var backup = Pattern.compile(prefix + "[0-9]{8}T[0-9.]{10}Z\\.zip");
+        var backup = Pattern.compile(prefix + "[0-9]{8}T[0-9.]{10}Z\\.(backup|zip)");
         Instant abandoned = Instant.now().minus(ABANDONED);
         int kept = 1;
         for (Path file : files) {

@@ -23,7 +23,9 @@ import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.config.ConfigException;
+import org.keelfs.crypto.BackupKey;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -60,6 +62,16 @@ final class MetadataRestore implements Callable<Integer> {
                     "Address of a new host; default: that of the backup's server if this host has"
                             + " it, else that of the default route.")
     @Nullable String host;
+
+    @Mixin BackupKeyOption keyFile = new BackupKeyOption();
+
+    @Option(
+            names = "--unencrypted",
+            description =
+                    "Accepts a backup without a key, such as one of release 0.1.0. Nothing proves who wrote it.")
+    boolean unencrypted;
+
+    private @Nullable BackupKey key;
 
     private final List<FileChannel> locks = new ArrayList<>();
     private final String time = MetadataBackup.now();
@@ -110,7 +122,13 @@ final class MetadataRestore implements Callable<Integer> {
             throw new NoSuchFileException(source.toString());
         }
         if (!Files.isDirectory(source)) {
-            BackupFile.verify(source);
+            key = keyFile.verify(source, InstallPaths.of(dir));
+            if (key == null && !unencrypted) {
+                throw new CliException(
+                        ExitCode.REFUSED,
+                        source
+                                + " is not encrypted, so anybody could have written it: add --unencrypted if you trust it");
+            }
         } else if (!Files.isDirectory(source.resolve(STORE))) {
             throw new CliException(
                     ExitCode.USAGE, source + " is not the data-dir of a metadata server");
@@ -197,7 +215,7 @@ final class MetadataRestore implements Callable<Integer> {
 
     private void unpack(Path unpacked) throws IOException {
         if (!Files.isDirectory(source)) {
-            BackupFile.unpack(source, unpacked);
+            BackupFile.unpack(source, key, unpacked);
             return;
         }
         Path store = source.resolve(STORE).toRealPath();

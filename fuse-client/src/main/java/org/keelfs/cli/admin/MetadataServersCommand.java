@@ -21,6 +21,7 @@ import picocli.CommandLine.Parameters;
             MetadataServersCommand.ListMembers.class,
             MetadataServersCommand.RemoveMember.class,
             MetadataBackup.class,
+            MetadataBackupKey.class,
             MetadataRestore.class
         })
 public final class MetadataServersCommand {

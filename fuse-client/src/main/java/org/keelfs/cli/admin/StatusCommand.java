@@ -118,6 +118,10 @@ public final class StatusCommand implements Callable<Integer> {
         }
         SnapshotReport.lines(status).forEach(System.out::println);
         SessionReport.lines(status).forEach(System.out::println);
+        if (status.getBackupKeyId().isEmpty()) {
+            System.out.println(
+                    "backups are not encrypted: run keelfs metadata backup-key on the host of a metadata server");
+        }
 
         System.out.printf(
                 "mounts %d, inodes %d, chunks %d, deleted chunks waiting %d%s, leases %d%n",

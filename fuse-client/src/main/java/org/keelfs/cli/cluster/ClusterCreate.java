@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.cli.admin.MetadataBackupKey;
 import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.Services;
@@ -122,7 +123,7 @@ final class ClusterCreate implements Callable<Integer> {
             throws IOException, InterruptedException {
         var admin = ConfigFile.load(paths.admin(), AdminConfig.class);
         try (var server = new AdminConnection(admin)) {
-            var _ = server.awaitStatus(START_MS, services::check);
+            MetadataBackupKey.setIfNew(paths, server.awaitStatus(START_MS, services::check));
             VolumeCommand.makeMain(server, replicas, paths.password());
             System.err.printf("the cluster %s is up, with the volume main%n", name);
             ClusterInvite.print(server, admin, paths, invitations, false);

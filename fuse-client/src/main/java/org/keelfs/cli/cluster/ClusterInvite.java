@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.cli.admin.BackupKeyOption;
 import org.keelfs.cli.admin.HostRights;
 import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.JoinClient;
@@ -22,6 +23,8 @@ import org.keelfs.cli.session.UnitOptions;
 import org.keelfs.cli.volume.VolumeCommand;
 import org.keelfs.client.mount.MountConfig;
 import org.keelfs.config.ConfigFile;
+import org.keelfs.config.SecretFile;
+import org.keelfs.crypto.BackupKey;
 import org.keelfs.crypto.OneTimeSecret;
 import org.keelfs.join.JoinToken;
 import org.keelfs.rpc.Rpcs;
@@ -85,6 +88,7 @@ final class ClusterInvite implements Callable<Integer> {
     @Nullable Integer oldMinutes;
 
     @Mixin HostRights rights = new HostRights();
+    @Mixin BackupKeyOption backupKey = new BackupKeyOption();
 
     @Override
     public Integer call() throws Exception {
@@ -139,7 +143,8 @@ final class ClusterInvite implements Callable<Integer> {
                         .setProof(ByteString.copyFrom(secret.proof()))
                         .setMinutes(minutes)
                         .setNodes(node || !(client || metadata))
-                        .setMetadata(metadata);
+                        .setMetadata(metadata)
+                        .setBackupKeyProof(backupKeyProof(paths));
         RightsValue limits = rights.value();
         if (limits != null && limits.getRole() != RoleValue.ROLE_ROOT) {
             request.setRights(limits);
@@ -151,7 +156,7 @@ final class ClusterInvite implements Callable<Integer> {
             if (Files.exists(paths.client())) {
                 var mount = ConfigFile.load(paths.client(), MountConfig.class);
                 volume = mount.volume();
-                file = mount.passwordFile();
+                file = SecretFile.passwordOf(mount.passwordFile(), volume);
             }
             byte[] password = VolumeCommand.password(server, volume, file);
             for (String other : volumes) {
@@ -187,5 +192,11 @@ final class ClusterInvite implements Callable<Integer> {
                 new JoinToken(
                         members.stream().map(JoinClient::joinPortOf).toList(), authority, secret);
         return "keelfs cluster join " + token.encoded();
+    }
+
+    private ByteString backupKeyProof(InstallPaths paths) throws IOException {
+        return metadata && backupKey.read(paths) instanceof BackupKey key
+                ? ByteString.copyFrom(key.proof())
+                : ByteString.EMPTY;
     }
 }

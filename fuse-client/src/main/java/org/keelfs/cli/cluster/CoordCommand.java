@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Endpoints;
 import org.keelfs.base.Plural;
 import org.keelfs.base.Poll;
+import org.keelfs.cli.admin.MetadataBackupKey;
 import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.Launcher;
 import org.keelfs.cli.output.CliException;
@@ -170,6 +171,7 @@ public final class CoordCommand implements Callable<Integer> {
                 try {
                     List<String> missing = missing(admin.status(), beganNs);
                     if (told.isEmpty()) {
+                        MetadataBackupKey.setIfNew(cluster.paths(), admin.status());
                         VolumeCommand.makeMain(admin, replicas, cluster.paths().password());
                     }
                     if (missing.isEmpty()) {

@@ -11,6 +11,7 @@ import java.util.stream.IntStream;
 import org.keelfs.base.Endpoints;
 import org.keelfs.base.Plural;
 import org.keelfs.base.Poll;
+import org.keelfs.cli.admin.MetadataBackupKey;
 import org.keelfs.cli.admin.StatusCommand;
 import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.Launcher;
@@ -88,6 +89,7 @@ final class LocalStart {
                         MemberList.fileBeside(admin.cert()),
                         status.getMembersList().stream().map(MemberStatus::getMember).toList());
             }
+            MetadataBackupKey.setIfNew(cluster.paths(), status);
             if (!missing.isEmpty() || size.mounts() == 0) {
                 VolumeCommand.makeMain(server, size.replicas(), password);
                 for (String name : missing) {

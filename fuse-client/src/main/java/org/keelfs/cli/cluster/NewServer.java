@@ -10,6 +10,7 @@ import java.security.cert.X509Certificate;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.AtomicFile;
 import org.keelfs.base.Endpoints;
 import org.keelfs.base.Poll;
 import org.keelfs.cli.host.ConfigFiles;
@@ -99,6 +100,13 @@ final class NewServer {
         PemFile.writeKey(
                 files.paths().pki().resolve("ca.key"),
                 reply.getSecrets().getAuthorityKey().toByteArray());
+        if (!reply.getSecrets().getBackupKey().isEmpty()
+                && Files.notExists(files.paths().backupKey())) {
+            AtomicFile.write(
+                    files.paths().backupKey(),
+                    reply.getSecrets().getBackupKey().toByteArray(),
+                    "rw-------");
+        }
         if (!reply.getPassword().isEmpty()) {
             files.password(secret.decrypt(reply.getPassword().toByteArray()));
         }

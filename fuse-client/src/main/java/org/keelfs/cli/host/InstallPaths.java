@@ -2,6 +2,7 @@ package org.keelfs.cli.host;
 
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.config.SecretFile;
 
 /**
  * Where the files of a cluster are on this host. {@code scripts/up} and {@code --dir} keep them in
@@ -62,7 +63,12 @@ public record InstallPaths(Path conf, Path pki, Path nodePki, Path secret, Path 
 
     /** Password of the volume that these files name. */
     public Path password() {
-        return secret.resolve("volume.pass");
+        return secret.resolve(SecretFile.FIRST_PASSWORD);
+    }
+
+    /** The key of the encrypted backups of the metadata. */
+    public Path backupKey() {
+        return secret.resolve("backup.key");
     }
 
     /** The options of {@code keelfs coord}. Only its directories have this file. */

@@ -5,6 +5,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.AtomicFile;
 import org.keelfs.cli.output.CliException;
@@ -19,20 +20,16 @@ import org.keelfs.crypto.GeneratedPassword;
 public final class PasswordFile {
     private PasswordFile() {}
 
-    /**
-     * Returns the password of a new volume.
-     *
-     * @param given on the command line, or null
-     * @param paths with the default
-     */
-    public static byte[] read(@Nullable Path given, InstallPaths paths) throws IOException {
-        return read(given != null ? given : defaultFile(paths));
-    }
-
     /** The file of KEELFS_PASSWORD_FILE, or else that of the installation. */
     public static Path defaultFile(InstallPaths paths) {
-        String named = System.getenv("KEELFS_PASSWORD_FILE");
-        return named != null ? Path.of(named) : paths.password();
+        return Objects.requireNonNullElse(ofEnvironment(), paths.password());
+    }
+
+    /** The file of KEELFS_PASSWORD_FILE, or null. */
+    public static @Nullable Path ofEnvironment() {
+        return System.getenv("KEELFS_PASSWORD_FILE") instanceof String named
+                ? Path.of(named)
+                : null;
     }
 
     /** Writes a new password, durably. A file that exists stays. */

@@ -26,6 +26,7 @@ import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.RpcTransport;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.Role;
+import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.KeysProto.ChangeKeysRequest;
 import org.keelfs.wire.proto.KeysProto.ReadKeysReply;
@@ -77,16 +78,20 @@ public final class AdminConnection implements AutoCloseable {
     private final LeaderFinder server;
 
     public AdminConnection(AdminConfig config) throws IOException {
-        transport =
-                new RpcTransport(
-                        TlsFiles.load(
-                                config.ca(),
-                                config.cert(),
-                                config.key(),
-                                Role.ADMIN,
-                                Role.CLIENT,
-                                Role.PERSON),
-                        RpcConfig.DEFAULT);
+        this(
+                config,
+                TlsFiles.load(
+                        config.ca(),
+                        config.cert(),
+                        config.key(),
+                        Role.ADMIN,
+                        Role.CLIENT,
+                        Role.PERSON));
+    }
+
+    /** Finds the servers by these settings, but shows another certificate. */
+    public AdminConnection(AdminConfig config, TlsIdentity identity) throws IOException {
+        transport = new RpcTransport(identity, RpcConfig.DEFAULT);
         server =
                 new LeaderFinder(
                         transport,

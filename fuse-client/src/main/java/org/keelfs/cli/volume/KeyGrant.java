@@ -8,6 +8,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.host.PasswordFile;
 import org.keelfs.cli.session.AdminConnection;
 import org.keelfs.cli.session.AdminOptions;
+import org.keelfs.config.SecretFile;
 import org.keelfs.crypto.GeneratedPassword;
 import org.keelfs.crypto.Keyring;
 import org.keelfs.crypto.MasterKey;
@@ -23,7 +24,7 @@ import org.keelfs.wire.proto.PeopleProto.WalletValue;
 public record KeyGrant(KeySlot slot, WalletValue.Secret secret) {
     /** The description of the option that names the volume's password. */
     public static final String PASSWORD_FILE =
-            "Holds the password of the volume; default: the file that KEELFS_PASSWORD_FILE names, else secret/volume.pass in DIR.";
+            "Holds the password of the volume; default: the file that KEELFS_PASSWORD_FILE names, else secret/volume-NAME.pass or secret/volume.pass in DIR.";
 
     /**
      * Encrypts the key of a volume under a new secret. The volume's password stays on this host.
@@ -36,7 +37,8 @@ public record KeyGrant(KeySlot slot, WalletValue.Secret secret) {
                         server,
                         volume,
                         passwordFile == null
-                                ? PasswordFile.defaultFile(admin.paths())
+                                ? SecretFile.passwordOf(
+                                        PasswordFile.defaultFile(admin.paths()), volume)
                                 : passwordFile);
         MasterKey key =
                 Keyring.open(

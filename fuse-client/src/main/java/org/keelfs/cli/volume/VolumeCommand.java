@@ -4,20 +4,24 @@ import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.Arrays;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.AtomicFile;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.cli.host.Owner;
 import org.keelfs.cli.host.PasswordFile;
+import org.keelfs.cli.host.PasswordRotation;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.session.AdminConnection;
 import org.keelfs.cli.session.AdminOptions;
 import org.keelfs.cli.session.ClientSettings;
 import org.keelfs.cli.session.UnitOptions;
+import org.keelfs.config.SecretFile;
 import org.keelfs.crypto.Keyring;
 import org.keelfs.crypto.MasterKey;
 import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
@@ -94,8 +98,7 @@ public final class VolumeCommand {
                 names = "--password-file",
                 paramLabel = "FILE",
                 description =
-                        "Holds the password; default: the file that KEELFS_PASSWORD_FILE names,"
-                                + " else secret/volume.pass in DIR. With --private: your own password; default: the terminal.")
+                        "Holds the password; default: the file that KEELFS_PASSWORD_FILE names, else a generated one in secret/volume-NAME.pass of DIR. With --private: your own password; default: the terminal.")
         @Nullable Path passwordFile;
 
         @Override
@@ -125,11 +128,44 @@ public final class VolumeCommand {
                         "only an administrator makes an ordinary volume: add --private for one of your own");
             }
             Owner root = owner == null ? Owner.ofThisProcess() : Owner.parse(owner);
-            byte[] password = PasswordFile.read(passwordFile, admin.paths());
+            Path named = passwordFile == null ? PasswordFile.ofEnvironment() : passwordFile;
+            byte[] given = named == null ? null : PasswordFile.read(named);
             try (var server = admin.connect()) {
-                make(server, volume(name, replicas, chunkMib, root), password);
+                create(server, volume(name, replicas, chunkMib, root), given);
             }
             return ExitCode.OK;
+        }
+
+        /** A password of its own keeps the volume from all hosts that know another one. */
+        private void create(
+                AdminConnection server, VolumeInfo.Builder volume, byte @Nullable [] given)
+                throws IOException, InterruptedException {
+            FsException.require(
+                    !server.ordinaryVolumes().contains(name),
+                    Errno.EEXIST,
+                    "the volume '" + name + "' exists already");
+            Path own = SecretFile.ownPassword(admin.paths().password(), name);
+            // The password is durable before the server hears of it. Only the run that has made the
+            // volume takes the final name.
+            Path fresh =
+                    Path.of(own + ".new-" + Instant.now() + "-" + ProcessHandle.current().pid());
+            try {
+                make(server, volume, given == null ? PasswordRotation.generate(fresh) : given);
+            } catch (FsException e) {
+                Files.deleteIfExists(fresh);
+                throw e;
+            }
+            if (Files.exists(own)) {
+                // A backup may still have the removed volume of this name.
+                Files.move(own, Path.of(own + ".until-" + Instant.now()));
+            }
+            if (given == null) {
+                Files.move(fresh, own);
+                AtomicFile.fsync(own.resolveSibling(""));
+                System.err.printf(
+                        "the password of %s is in %s: keep a copy, and give it to the hosts that mount the volume%n",
+                        name, own);
+            }
         }
     }
 

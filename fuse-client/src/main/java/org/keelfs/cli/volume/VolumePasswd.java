@@ -14,6 +14,7 @@ import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.session.AdminConnection;
 import org.keelfs.cli.session.AdminOptions;
+import org.keelfs.config.SecretFile;
 import org.keelfs.crypto.Keyring;
 import org.keelfs.crypto.MasterKey;
 import org.keelfs.rpc.RpcException;
@@ -51,7 +52,10 @@ final class VolumePasswd implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
-        Path file = passwordFile == null ? PasswordFile.defaultFile(admin.paths()) : passwordFile;
+        Path file =
+                passwordFile == null
+                        ? SecretFile.passwordOf(PasswordFile.defaultFile(admin.paths()), name)
+                        : passwordFile;
         try (var server = admin.connectAsAdminOrPerson()) {
             if (!VolumeCommand.find(server, name).getOwner().isEmpty()) {
                 throw new CliException(

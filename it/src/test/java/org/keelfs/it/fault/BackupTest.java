@@ -312,7 +312,13 @@ final class BackupTest {
             assertRefused(
                     "the cluster works",
                     cluster.keelfs(
-                            "metadata", "restore", file.toString(), "--dir", host.toString()));
+                            "metadata",
+                            "restore",
+                            file.toString(),
+                            "--dir",
+                            host.toString(),
+                            "--key-file",
+                            cluster.directory().resolve("secret/backup.key").toString()));
 
             assertEquals("", bash(cluster, "find new-host -type f ! -name lock"));
         }

@@ -96,7 +96,7 @@ final class KeptStoresTest {
     @Test
     void theBackupHasAllRows(@TempDir Path unpacked) throws IOException {
         BackupFile.verify(kept.resolve("backup.zip"));
-        BackupFile.unpack(kept.resolve("backup.zip"), unpacked);
+        BackupFile.unpack(kept.resolve("backup.zip"), null, unpacked);
         assertRows(unpacked.resolve(BackupFile.STORE));
     }
 

@@ -1,6 +1,7 @@
 package org.keelfs.it.rights;
 
 import com.google.protobuf.ByteString;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Objects;
 import java.util.UUID;
@@ -44,6 +45,7 @@ final class PrivateVolumeTest {
             devices.run(
                     """
         for user in alice bob; do on $user login $(admin user add $user); done
+        admin quota set --new-private-volumes --size 100G --files 1000000
         on alice volume create diary --private --replicas 1
         start alice diary
         """);
@@ -196,20 +198,28 @@ final class PrivateVolumeTest {
     }
 
     /** The name of a file in an ordinary volume shows that the search finds what is there. */
-    private void noServerHasANameOrContents(Devices devices) {
+    private void noServerHasANameOrContents(Devices devices) throws IOException {
+        devices.run(
+                "touch '%1$s/%2$s'; sync '%1$s'; admin metadata backup backup"
+                        .formatted(devices.cluster().mount(), control));
+        var _ =
+                StolenBackupTest.unpack(
+                        devices.cluster().directory(),
+                        home.resolve("backup"),
+                        home.resolve("found/backup"));
         devices.run(
                 """
-        secret=%s; control=%s; touch '%s'/$control; sync '%3$s'
-        mkdir found; admin metadata backup backup.zip; admin debug collect debug.zip
+        secret=%s; control=%s
+        admin debug collect debug.zip
         admin audit show --json >found/audit
-        python3 -m zipfile -e backup.zip found/backup; python3 -m zipfile -e debug.zip found/debug
+        python3 -m zipfile -e debug.zip found/debug
         for zip in $(find found -name '*.zip'); do python3 -m zipfile -e $zip $zip.d; done
         for place in found/audit found/backup "$RUN"; do grep -rqa --exclude-dir='mnt*' $control "$place"; done
         for each in ${secret:0:15} her-password $(cat alice/keelfs/volumes/diary); do
           same "" "$(grep -rla --exclude-dir='mnt*' $each found "$RUN" || true)"
         done
         """
-                        .formatted(secret, control, devices.cluster().mount()));
+                        .formatted(secret, control));
     }
 
     /** The operator makes and lists snapshots without a key. */

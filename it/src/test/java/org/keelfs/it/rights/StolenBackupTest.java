@@ -1,6 +1,8 @@
 package org.keelfs.it.rights;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
@@ -20,7 +22,11 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.backup.BackupFile;
+import org.keelfs.base.FileTrees;
 import org.keelfs.cli.host.ConfigFiles;
+import org.keelfs.cli.host.PasswordFile;
+import org.keelfs.crypto.BackupKey;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.Shell;
@@ -49,13 +55,19 @@ final class StolenBackupTest {
     }
 
     @Test
-    void itHasNamesAndTheAuthorityButNoContentsAndNoPassword() throws IOException {
+    void onlyItsKeyGivesNamesAndTheAuthorityAndNothingGivesContents() throws IOException {
         Path backup = directory.resolve("backup.zip");
         cluster.admin("metadata", "backup", backup.toString()).orThrow();
         var all = new StringBuilder();
         try (var zip = new ZipInputStream(Files.newInputStream(backup))) {
-            while (zip.getNextEntry() != null) {
-                all.append(new String(zip.readAllBytes(), StandardCharsets.ISO_8859_1));
+            assertNull(zip.getNextEntry());
+        }
+        assertFalse(Files.readString(backup, StandardCharsets.ISO_8859_1).contains("ca.key"));
+        for (Path file :
+                FileTrees.list(
+                        unpack(cluster.directory(), backup, directory.resolve("unpacked")))) {
+            if (Files.isRegularFile(file)) {
+                all.append(Files.readString(file, StandardCharsets.ISO_8859_1));
             }
         }
         Path password = Path.of(ConfigFiles.setting(cluster.config("mount1"), "password-file"));
@@ -76,5 +88,52 @@ final class StolenBackupTest {
                             Duration.ofSeconds(60));
             assertEquals(part.equals("node1") ? 1 : 0, found.exitCode(), part);
         }
+    }
+
+    /** Decrypts a backup with the key of a cluster's directory, and returns the target. */
+    static Path unpack(Path run, Path backup, Path target) throws IOException {
+        BackupFile.unpack(
+                backup,
+                new BackupKey(PasswordFile.read(run.resolve("secret/backup.key"))),
+                Files.createDirectories(target));
+        return target;
+    }
+
+    private void assertRefused(String reason, String... command) {
+        Shell.Result result = cluster.admin(command);
+        assertTrue(result.exitCode() != 0 && result.errors().contains(reason), result::toString);
+    }
+
+    @Test
+    void aPlainBackupAndAnOlderKeyAreRefused() throws IOException {
+        String first = directory.resolve("first").toString();
+        cluster.admin("metadata", "backup", first).orThrow();
+        Path plain = directory.resolve("plain");
+        try (var out = Files.newOutputStream(plain)) {
+            BackupFile.pack(
+                    unpack(cluster.directory(), Path.of(first), directory.resolve("forged")),
+                    null,
+                    out,
+                    _ -> {});
+        }
+        assertRefused("--unencrypted", "metadata", "restore", plain.toString());
+        String old =
+                Files.copy(
+                                cluster.directory().resolve("secret/backup.key"),
+                                directory.resolve("old.key"))
+                        .toString();
+        cluster.admin("metadata", "backup-key").orThrow();
+        assertRefused("needs the backup key", "metadata", "backup", "--verify", first);
+        cluster.admin("metadata", "backup", "--verify", first, "--key-file", old).orThrow();
+        assertRefused("needs the backup key", "cluster", "invite", "--metadata", "--key-file", old);
+        cluster.admin("cluster", "invite", "--metadata").orThrow();
+    }
+
+    @Test
+    void aNewVolumeHasAPasswordOfItsOwn() throws IOException {
+        cluster.admin("volume", "create", "second", "--replicas", "1").orThrow();
+        cluster.admin("ls", "--volume", "second").orThrow();
+        Files.delete(cluster.directory().resolve("secret/volume-second.pass"));
+        assertRefused("password", "ls", "--volume", "second");
     }
 }

@@ -9,6 +9,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.crypto.BackupKey;
 import org.keelfs.lease.LeaseTable;
 import org.keelfs.metadata.heal.Healer;
 import org.keelfs.metadata.log.MetadataLog;
@@ -125,6 +126,9 @@ public final class ClusterStatus {
                 .filter(node -> !node.row().gone())
                 .map(node -> node(node, now, leaving))
                 .forEach(reply::addNodes);
+        if (log.read(tables -> tables.authority().backupKey()) instanceof byte[] key) {
+            reply.setBackupKeyId(new BackupKey(key).id());
+        }
         reply.setPacks(packs());
         reply.setSnapshots(
                 log.<SnapshotCounts>read(tables -> SnapshotSummaries.counts(tables, withMounts)));
@@ -240,6 +244,7 @@ public final class ClusterStatus {
                 .setRack(row.rack())
                 .setHostname(row.hostname())
                 .setAlive(alive)
+                .setRevoked(nodes.isRevoked(node))
                 .setTotalBytes(report.totalBytes())
                 .setFreeBytes(report.freeBytes())
                 .setChunks(report.chunks())

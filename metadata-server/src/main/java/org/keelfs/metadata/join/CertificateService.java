@@ -2,6 +2,7 @@ package org.keelfs.metadata.join;
 
 import com.google.protobuf.ByteString;
 import java.io.IOException;
+import java.security.MessageDigest;
 import java.security.cert.X509Certificate;
 import java.util.ArrayList;
 import java.util.List;
@@ -13,6 +14,7 @@ import java.util.stream.Collectors;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.crypto.BackupKey;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.log.CallAnswers;
 import org.keelfs.metadata.log.MetadataGroup;
@@ -169,6 +171,16 @@ public final class CertificateService {
             throw new RpcException(
                     RpcStatus.REFUSED,
                     "this server listens on all addresses: set its host to one of them, and restart the server");
+        }
+        if (request.getMetadata()
+                && log.read(tables -> tables.authority().backupKey()) instanceof byte[] key
+                && !MessageDigest.isEqual(
+                        new BackupKey(key).proof(), request.getBackupKeyProof().toByteArray())) {
+            throw new RpcException(
+                    RpcStatus.REFUSED,
+                    "an invitation for a metadata server needs the backup key "
+                            + new BackupKey(key).id()
+                            + ": name its file with --key-file");
         }
         var reply = InviteReply.newBuilder();
         if (request.getProof().size() != PROOF_BYTES

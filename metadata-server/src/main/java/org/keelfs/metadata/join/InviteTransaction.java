@@ -26,7 +26,11 @@ record InviteTransaction(InvitationRow invitation, long nowMs) implements Transa
         return new InviteTransaction(
                 new InvitationRow(
                         IssuedCertificates.sha256(request.getProof().toByteArray()),
-                        request.toBuilder().clearProof().build().toByteArray(),
+                        request.toBuilder()
+                                .clearProof()
+                                .clearBackupKeyProof()
+                                .build()
+                                .toByteArray(),
                         inviter.commonName(),
                         inviter.issuedMs(),
                         nowMs + TimeUnit.MINUTES.toMillis(request.getMinutes()),

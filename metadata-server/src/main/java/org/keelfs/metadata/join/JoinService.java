@@ -152,7 +152,13 @@ public final class JoinService {
         }
         if (!reply.getMetadataCertificate().isEmpty()) {
             ByteString key = ByteString.copyFrom(issued.authorityOrThrow().exportKey());
-            reply.setSecrets(alerts.toBuilder().setAuthorityKey(key))
+            ByteString backupKey =
+                    issued.read(
+                            tables ->
+                                    tables.authority().backupKey() instanceof byte[] text
+                                            ? ByteString.copyFrom(text)
+                                            : ByteString.EMPTY);
+            reply.setSecrets(alerts.toBuilder().setAuthorityKey(key).setBackupKey(backupKey))
                     .setPassword(invitation.getPassword());
         }
         return reply.build();

@@ -9,12 +9,17 @@ import java.nio.file.Path;
 import java.util.Map;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.backup.BackupFile;
+import org.keelfs.base.Errno;
 import org.keelfs.base.FileTrees;
+import org.keelfs.base.FsException;
+import org.keelfs.crypto.BackupKey;
+import org.keelfs.metadata.log.CallAnswers;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcPeer;
@@ -22,8 +27,10 @@ import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.Rpcs;
+import org.keelfs.schema.MetadataFormat;
 import org.keelfs.wire.proto.MetadataProto.BackupReply;
 import org.keelfs.wire.proto.MetadataProto.BackupRequest;
+import org.keelfs.wire.proto.MetadataProto.SetBackupKeyReply;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -74,6 +81,24 @@ public final class BackupService implements AutoCloseable {
     /** Adds the call that this service answers. */
     public void addTo(RpcRoutes routes) {
         routes.add(Rpcs.BACKUP, this::onRequest);
+        CallAnswers.route(
+                routes,
+                Rpcs.SET_BACKUP_KEY,
+                (_, request) -> setKey(request.getKey().toByteArray()));
+    }
+
+    private CompletableFuture<SetBackupKeyReply> setKey(byte[] text) {
+        var _ = new BackupKey(text);
+        return log.submitSynced(
+                tables -> {
+                    // A leader of release 0.1.0 would put the key into a plain backup.
+                    FsException.require(
+                            MetadataFormat.isNewest(tables),
+                            Errno.EAGAIN,
+                            "first upgrade all metadata servers");
+                    tables.authority().putBackupKey(text);
+                    return SetBackupKeyReply.getDefaultInstance();
+                });
     }
 
     private void onRequest(RpcRequest rpc, BackupRequest request) {
@@ -124,7 +149,17 @@ public final class BackupService implements AutoCloseable {
                     long bytes = Files.isDirectory(file) ? 0 : Files.size(file);
                     reply.setTotalBytes(reply.getTotalBytes() + bytes);
                 }
-                BackupFile.pack(directory, this, reply::setPackedBytes);
+                // After the checkpoint: one that has a key must not leave in clear.
+                byte[] key = log.read(tables -> tables.authority().backupKey());
+                LOG.info(
+                        "'{}' fetches {} backup",
+                        peer.commonName(),
+                        key == null ? "an unencrypted" : "an encrypted");
+                BackupFile.pack(
+                        directory,
+                        key == null ? null : new BackupKey(key),
+                        this,
+                        reply::setPackedBytes);
                 reply.setLast(true);
                 send();
                 LOG.info("'{}' has fetched a backup of {} bytes", peer.commonName(), sentBytes);

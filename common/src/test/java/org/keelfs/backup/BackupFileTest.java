@@ -1,0 +1,53 @@
+package org.keelfs.backup;
+
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.crypto.BackupKey;
+import org.keelfs.crypto.GeneratedPassword;
+
+final class BackupFileTest {
+    private static final int SEGMENT = 512 << 10;
+    private final BackupKey key =
+            new BackupKey(GeneratedPassword.random().getBytes(StandardCharsets.US_ASCII));
+    @TempDir Path directory;
+
+    private void assertRefused(String forged) throws IOException {
+        Path file =
+                Files.writeString(directory.resolve("forged"), forged, StandardCharsets.ISO_8859_1);
+        assertThrows(IOException.class, () -> BackupFile.authenticate(file, key));
+    }
+
+    @Test
+    void onlyAllSegmentsInTheirOrderAreAuthentic() throws IOException {
+        var bytes = new byte[4 * SEGMENT];
+        new Random(1).nextBytes(bytes);
+        Path source = Files.createDirectory(directory.resolve("source"));
+        Files.write(source.resolve("rows"), bytes);
+        Path file = directory.resolve("backup");
+        try (var out = Files.newOutputStream(file)) {
+            BackupFile.pack(source, key, out, _ -> {});
+        }
+        BackupFile.verify(file);
+        BackupFile.authenticate(file, key);
+        BackupFile.unpack(file, key, directory);
+        assertArrayEquals(bytes, Files.readAllBytes(directory.resolve("rows")));
+
+        String good = Files.readString(file, StandardCharsets.ISO_8859_1);
+        int second = good.indexOf('\n') + 1 + SEGMENT;
+        int third = second + SEGMENT;
+        assertRefused(good.substring(0, third) + good.substring(good.lastIndexOf("\nKeelfs")));
+        assertRefused(
+                good.substring(0, second)
+                        + good.substring(third, third + SEGMENT)
+                        + good.substring(second, third)
+                        + good.substring(third + SEGMENT));
+    }
+}
