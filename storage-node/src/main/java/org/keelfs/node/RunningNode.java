@@ -1,5 +1,7 @@
 package org.keelfs.node;
 
+import static org.keelfs.node.service.SectorService.WAITING_READS_MAX;
+
 import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -123,11 +125,7 @@ public final class RunningNode implements AutoCloseable {
             var store = openStore(config, files, index, pool, onFatal);
             open.push(store);
             int cores = Runtime.getRuntime().availableProcessors();
-            var readers =
-                    worker(
-                            "store-reader",
-                            config.readThreadsFor(cores),
-                            SectorService.WAITING_READS_MAX);
+            var readers = worker("store-reader", config.readThreadsFor(cores), WAITING_READS_MAX);
             var verifier = new CapabilityVerifier();
             var clock = new ServerClock(Clock.SYSTEM);
             var copying = worker("chunk-copier", 1, WAITING_COPIES_MAX);
@@ -171,13 +169,7 @@ public final class RunningNode implements AutoCloseable {
                             store,
                             index,
                             files.calls(),
-                            heartbeat ->
-                                    describe(
-                                            heartbeat.setThrottled(sectors.takeThrottled()),
-                                            store,
-                                            index,
-                                            scrubber,
-                                            files));
+                            heartbeat -> describe(heartbeat, store, index, scrubber, files));
             var peers = new PeerChecks(verifier, clock, transport::revoke);
             open.push(new MetadataLink(server, reports, peers, sectors, drops, onFatal));
         } catch (IOException | RuntimeException e) {
@@ -256,6 +248,7 @@ public final class RunningNode implements AutoCloseable {
             ChunkIndex index,
             Scrubber scrubber,
             DiskFiles files) {
+        heartbeat.setThrottled(sectors.takeThrottled());
         DiskErrors errors = files.errors();
         long stalledMs = files.calls().stalledMs();
         if (stalledMs > 0) {

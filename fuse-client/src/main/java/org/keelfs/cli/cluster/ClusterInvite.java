@@ -88,7 +88,7 @@ final class ClusterInvite implements Callable<Integer> {
     @Nullable Integer oldMinutes;
 
     @Mixin HostRights rights = new HostRights();
-    @Mixin BackupKeyOption backupKey = new BackupKeyOption();
+    @Mixin final BackupKeyOption backupKey = new BackupKeyOption();
 
     @Override
     public Integer call() throws Exception {

@@ -49,7 +49,6 @@ import org.keelfs.client.rights.CheckedFileSystem;
 import org.keelfs.client.rights.ReadOnlySnapshots;
 import org.keelfs.client.vfs.Vfs;
 import org.keelfs.client.vfs.VfsOptions;
-import org.keelfs.config.SecretFile;
 import org.keelfs.config.TlsFiles;
 import org.keelfs.crypto.VolumeKeys;
 import org.keelfs.join.CertificateRenewer;
@@ -151,9 +150,7 @@ public final class ClientStack implements AutoCloseable {
             throws IOException {
         this.config = config;
         this.closers = closers;
-        byte[] password =
-                KeyKeeper.readPassword(
-                        SecretFile.passwordOf(config.passwordFile(), config.volume()));
+        byte[] password = KeyKeeper.readPassword(config);
         this.identity = MountIdentity.take(config.stateDir());
         closers.push(identity::close);
         closers.push(blocking::shutdownNow);

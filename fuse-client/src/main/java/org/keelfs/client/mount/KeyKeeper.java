@@ -125,8 +125,9 @@ final class KeyKeeper {
         }
     }
 
-    /** The first line of a password file. */
-    static byte[] readPassword(Path file) {
+    /** The first line of the volume's password file. */
+    static byte[] readPassword(MountConfig config) {
+        Path file = SecretFile.passwordOf(config.passwordFile(), config.volume());
         try {
             SecretFile.requirePrivate(file);
             if (Files.size(file) > PASSWORD_BYTES_MAX) {
