@@ -3,6 +3,7 @@ package org.keelfs.metadata;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.keelfs.metadata.RawCommands.DIRECTORY;
 import static org.keelfs.metadata.RawCommands.FILE;
@@ -24,6 +25,7 @@ import static org.keelfs.metadata.RawCommands.writeBack;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
@@ -88,6 +90,27 @@ final class ChangedClientTest {
         assertEquals(EACCES, list(attacker, closed).getErrno());
         assertEquals(EACCES, attacker.lookup(closed, "hidden").getErrno());
         assertEquals(EACCES, attacker.lookup(closed, "absent").getErrno());
+    }
+
+    @Test
+    void aReaderAsksForFewFreshEpochs() {
+        long file = make(owner, owner.root, "public", FILE | 0644, 0, 0);
+        var request =
+                LayoutRequest.newBuilder()
+                        .setSession(attacker.session)
+                        .addWants(LayoutWant.newBuilder().setInode(file).setNewEpoch(true))
+                        .build();
+        var refused =
+                assertThrows(
+                        CompletionException.class,
+                        () -> {
+                            for (int i = 0; i < 100; i++) {
+                                var _ =
+                                        attacker.ask(
+                                                RpcMethod.LAYOUT, request, LayoutReply.parser());
+                            }
+                        });
+        assertTrue(refused.toString().contains("budget for fresh epochs"), refused::toString);
     }
 
     @Test

@@ -86,7 +86,9 @@ final class MetadataBackup implements Callable<Integer> {
         if (verifies ? intoDirectory || keep != null : key.given != null) {
             throw new CliException(
                     ExitCode.USAGE,
-                    "--verify takes one FILE and no --keep, and --key-file needs --verify");
+                    verifies
+                            ? "--verify takes one file: no directory, and no --keep"
+                            : "--key-file needs --verify");
         }
         if (verifies) {
             var _ = key.verify(target, admin.paths());

@@ -31,7 +31,7 @@ final class RevokedNodeTest {
                     signal CONT node2; wait $writer; is "$(<$B/f)" two
 
                     signal TERM node3; $KEELFS pki issue node3=node --pki $D/pki; ${KEELFS%/*}/up --dir $D --nodes 4; shows '^healthy'
-                    admin cluster revoke node2; write 333; shows 'certificate of node2 is revoked'; shows 'has all of its replicas'
+                    admin cluster revoke node2; write 333; shows 'certificate of node2 is revoked'; shows 'replace the node$'
                     signal KILL node1; is "$(<$B/f)" 333
                     """);
         }

@@ -4,6 +4,7 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.google.protobuf.ByteString;
 import java.nio.ByteOrder;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -381,7 +382,13 @@ final class ChangedClientAtNodesTest {
                                 .strip());
         try (var attacker = new RawSession(cluster, "attacker")) {
             Layout layout =
-                    attacker.layout(inode, false, want -> want.setShared(true).setWrite(true));
+                    attacker.layout(
+                            inode,
+                            false,
+                            want ->
+                                    want.setShared(true)
+                                            .setWrite(true)
+                                            .setWrappedKey(ByteString.copyFromUtf8("key")));
             assertEquals(0, staleReplicas(attacker, layout));
             // This mode leaves the right, so only the fence can end the epoch.
             sh("chmod 606 block-devices/disk; sync block-devices/disk");

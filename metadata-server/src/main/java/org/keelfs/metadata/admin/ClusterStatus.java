@@ -170,13 +170,17 @@ public final class ClusterStatus {
                 NodeStatus.Builder node = byNumber.get(number);
                 if (node != null && session.peer() != null && !leases.isSuspended(session.id())) {
                     node.setCutOffMounts(node.getCutOffMounts() + 1)
-                            .setCutOffMount(
-                                    withNames
-                                            ? "%.80s".formatted(session.activity().location())
-                                            : "");
+                            .setCutOffMount(withNames ? "%.80s".formatted(reporter(session)) : "");
                 }
             }
         }
+    }
+
+    /** A limited mount could give the name of another host. */
+    private static String reporter(Session session) {
+        return session.rights().isLimited() && session.peer() instanceof RpcPeer peer
+                ? peer.commonName()
+                : session.activity().location();
     }
 
     /**

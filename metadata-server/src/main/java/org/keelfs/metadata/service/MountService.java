@@ -156,6 +156,11 @@ public record MountService(
     }
 
     private void layout(RpcRequest rpc, Session session, LayoutRequest request) {
+        for (LayoutWant want : request.getWantsList()) {
+            if (session.rights().isLimited() && want.getNewEpoch() && !want.getWrite()) {
+                gate.budgets().takeEpoch(rpc.callerName(), want.getInode(), want.getChunkIndex());
+            }
+        }
         var discarded = discard(session, request.getUnusedList());
 
         var asker =

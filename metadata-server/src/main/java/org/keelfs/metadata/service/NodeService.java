@@ -230,7 +230,7 @@ public final class NodeService {
         unreadable.forEach(chunk -> healer.repairSectors(id, chunk));
         watch(id, rpc.peer());
         if (!request.getThrottled().isEmpty()) {
-            budgets.onThrottled(request.getThrottled(), "time of " + row.name());
+            budgets.onThrottledByNode(request.getThrottled(), row.name());
         }
         if (request.getLogEnd() > row.logEnd()) {
             var longer = known.row().withLogEnd(request.getLogEnd());

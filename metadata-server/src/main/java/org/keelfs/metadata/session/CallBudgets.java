@@ -35,6 +35,9 @@ public final class CallBudgets {
     /** Renewals that may pass the delayed calls: those of a hundred mounts. */
     private final TokenBuckets renewals = new TokenBuckets(20_000_000, 100);
 
+    /** By holder and chunk. Other readers get two seconds in each epoch. */
+    private final TokenBuckets epochs = new TokenBuckets(2_000_000_000, 8);
+
     /** Tasks of holders without time, in order. The transport bounds the heap of their calls. */
     private final Map<String, Queue<Runnable>> delayed = new LinkedHashMap<>();
 
@@ -116,6 +119,25 @@ public final class CallBudgets {
     /** A session of the holder has drawn ranges of inode numbers. */
     public void onInodeRanges(String holder, int count) {
         inodeRanges.take(holder, count, clock.nanoTime());
+    }
+
+    /**
+     * A reader asks for a fresh epoch, which ends the reads of all others. Throws BUSY if it does
+     * so too often.
+     */
+    public void takeEpoch(String holder, long inode, long chunkIndex) {
+        String key = holder + " " + inode + " " + chunkIndex;
+        if (!epochs.hasTokens(key, clock.nanoTime())) {
+            throw busy(holder, "fresh epochs");
+        }
+        epochs.take(key, 1, clock.nanoTime());
+    }
+
+    /** A node says that it has throttled a holder. It may lie, so it gets one line. */
+    public void onThrottledByNode(String holder, String node) {
+        String resource = "time of " + node + ", as that node reports";
+        throttledNs.keySet().removeIf(each -> each.getResource().equals(resource));
+        onThrottled(holder, resource);
     }
 
     /** {@link #onThrottled}, with the answer for the call. */
