@@ -60,11 +60,7 @@ public final class NodeConnections implements AutoCloseable {
     /** Remembers what a layout says of a node. The node may have moved. */
     void learn(Replica replica) {
         var node = new NodeId(replica.getNode());
-        learnAddress(
-                node,
-                replica.getRevokedPort() == 0
-                        ? replica
-                        : replica.toBuilder().setPort(replica.getRevokedPort()).build());
+        learnAddress(node, replica);
         distances.learn(node, replica);
         if (replica.getRemoved()) {
             removed.add(node);
@@ -78,7 +74,9 @@ public final class NodeConnections implements AutoCloseable {
 
     private void learnAddress(NodeId node, Replica replica) {
         Dialed known = links.get(node);
-        if (known != null && known.isAt(replica.getHost(), replica.getPort())) {
+        // A revoked node has no port. The transport refuses it until it has a new certificate.
+        if (known != null
+                && (replica.getPort() == 0 || known.isAt(replica.getHost(), replica.getPort()))) {
             return;
         }
         Dialed old =

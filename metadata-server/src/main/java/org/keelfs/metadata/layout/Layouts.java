@@ -53,6 +53,7 @@ import org.keelfs.wire.proto.MetadataProto.Layout;
 import org.keelfs.wire.proto.MetadataProto.LayoutReply;
 import org.keelfs.wire.proto.MetadataProto.LayoutRequest;
 import org.keelfs.wire.proto.MetadataProto.LayoutWant;
+import org.keelfs.wire.proto.MetadataProto.Replica;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -509,9 +510,22 @@ public final class Layouts {
         }
         long nowNs = clock.nanoTime();
         for (NodeId id : row.replicas().nodes()) {
-            layout.addReplicas(nodes.describe(id, issuer.sign(id, capability), nowNs));
+            layout.addReplicas(replicaFor(asker, id, capability, nowNs));
         }
         return layout;
+    }
+
+    /**
+     * A mount that can resume knows revocations too. It gets the port of a revoked node, and so
+     * finds the node when that has a new certificate.
+     */
+    private Replica replicaFor(Asker asker, NodeId id, ByteString capability, long nowNs) {
+        Replica replica = nodes.describe(id, issuer.sign(id, capability), nowNs);
+        return replica.getPort() == 0
+                        && leases.isResumable(asker.session())
+                        && nodes.node(id) instanceof NodeTable.Node node
+                ? replica.toBuilder().setPort(node.row().port()).build()
+                : replica;
     }
 
     private boolean isInSnapshot(LayoutWant want) {

@@ -551,8 +551,7 @@ public final class NodeTable {
             // A mount of release 0.1.0 knows no revocations, so it gets no port.
             replica.setName(node.row.name())
                     .setHost(node.row.host())
-                    .setPort(isRevoked(node) ? 0 : node.row.port())
-                    .setRevokedPort(isRevoked(node) ? node.row.port() : 0);
+                    .setPort(isRevoked(node) ? 0 : node.row.port());
             replica.setRemoved(node.row.gone());
             replica.setRackHash(NameHash.of(node.row.rack()))
                     .setHostnameHash(NameHash.of(node.row.hostname()));
