@@ -101,6 +101,11 @@ final class Handshake extends ChannelInboundHandlerAdapter {
                                 TimeUnit.MILLISECONDS);
     }
 
+    /** The name in the peer's certificate. Empty before it is checked. */
+    String peerName() {
+        return identity == null ? "" : identity.commonName();
+    }
+
     @Override
     public void handlerAdded(ChannelHandlerContext ctx) {
         if (channel == null) {

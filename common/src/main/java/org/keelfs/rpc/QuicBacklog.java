@@ -6,6 +6,7 @@ import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.handler.codec.quic.QuicChannel;
 import io.netty.handler.codec.quic.QuicConnectionStats;
 import java.util.concurrent.TimeUnit;
+import org.keelfs.base.FairBudget;
 
 /**
  * Ends a connection that sends much more than its stream delivers. Flow control counts offsets, but
@@ -28,6 +29,16 @@ final class QuicBacklog extends ChannelInboundHandlerAdapter {
 
     private long explainedBytes;
 
+    /** What this connection counts in the budget of its port. */
+    private long heldBytes;
+
+    private String holder = "";
+
+    /** The budget for the backlogs of one port. One certificate gets half of it at most. */
+    static FairBudget newBudget() {
+        return new FairBudget(8 * BYTES_MAX);
+    }
+
     @Override
     public void channelRead(ChannelHandlerContext ctx, Object message) {
         if (message instanceof ByteBuf bytes) {
@@ -39,30 +50,48 @@ final class QuicBacklog extends ChannelInboundHandlerAdapter {
 
     /**
      * Takes the bytes of all datagrams of the connection so far. A peer saves no credit for later.
+     *
+     * @param peer the name in the certificate
      */
-    boolean isExceeded(long receivedBytes, long sentBytes) {
+    boolean isExceeded(FairBudget budget, String peer, long receivedBytes, long sentBytes) {
         long withoutAcks = receivedBytes - sentBytes / OVERHEAD_SHARE;
         explainedBytes = Math.min(explainedBytes, withoutAcks);
-        return withoutAcks - explainedBytes > BYTES_MAX;
+        budget.giveBack(holder, heldBytes);
+        holder = peer;
+        heldBytes = withoutAcks - explainedBytes;
+        boolean hasRoom =
+                heldBytes <= QuicPort.HANDSHAKE_BYTES_MAX || budget.hasRoom(holder, heldBytes);
+        budget.takeAnyway(holder, heldBytes);
+        return heldBytes > BYTES_MAX || !hasRoom;
     }
 
     /** Looks at the connection until it ends. */
-    void watch(QuicChannel connection) {
+    void watch(QuicChannel connection, Handshake handshake, FairBudget budget) {
+        Runnable look =
+                () -> {
+                    if (connection.isActive()
+                            && connection.collectStats().getNow()
+                                    instanceof QuicConnectionStats stats
+                            && isExceeded(
+                                    budget,
+                                    handshake.peerName(),
+                                    stats.recvBytes(),
+                                    stats.sentBytes())) {
+                        var _ = connection.close();
+                    }
+                };
         var looks =
                 connection
                         .eventLoop()
                         .scheduleWithFixedDelay(
-                                () -> {
-                                    if (connection.isActive()
-                                            && connection.collectStats().getNow()
-                                                    instanceof QuicConnectionStats stats
-                                            && isExceeded(stats.recvBytes(), stats.sentBytes())) {
-                                        var _ = connection.close();
-                                    }
-                                },
-                                INTERVAL_MS,
-                                INTERVAL_MS,
-                                TimeUnit.MILLISECONDS);
-        var _ = connection.closeFuture().addListener(_ -> looks.cancel(false));
+                                look, INTERVAL_MS, INTERVAL_MS, TimeUnit.MILLISECONDS);
+        var _ =
+                connection
+                        .closeFuture()
+                        .addListener(
+                                _ -> {
+                                    looks.cancel(false);
+                                    budget.giveBack(holder, heldBytes);
+                                });
     }
 }

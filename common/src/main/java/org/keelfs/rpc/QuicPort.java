@@ -29,6 +29,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.FairBudget;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -82,6 +83,7 @@ final class QuicPort {
     private final Acceptor acceptor;
     private final InetSocketAddress address;
     private final EventLoop loop;
+    private final FairBudget backlogs = QuicBacklog.newBudget();
     private final Map<InetAddress, Channel> sockets = new ConcurrentHashMap<>();
     private @Nullable RetryTokens tokens;
     private long scannedNs = System.nanoTime() - SCAN_NS;
@@ -159,7 +161,7 @@ final class QuicPort {
                                 handshake.begin(connection, Handshake.LATE);
                                 var accepted = new QuicConnection(transport, handshake);
                                 connection.pipeline().addLast(accepted);
-                                accepted.backlog.watch(connection);
+                                accepted.backlog.watch(connection, handshake, backlogs);
                             }
                         })
                 .streamHandler(QuicConnection.streamHandler())

@@ -71,9 +71,6 @@ import org.slf4j.LoggerFactory;
 public final class RunningNode implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(RunningNode.class);
 
-    /** Copies that wait for their turn. Their clients ask again every few seconds. */
-    private static final int WAITING_COPIES_MAX = 256;
-
     /** Large chunks that come to this node at a time, and orders that wait. */
     private static final int MOVERS = 4;
 
@@ -128,7 +125,7 @@ public final class RunningNode implements AutoCloseable {
             var readers = worker("store-reader", config.readThreadsFor(cores), WAITING_READS_MAX);
             var verifier = new CapabilityVerifier();
             var clock = new ServerClock(Clock.SYSTEM);
-            var copying = worker("chunk-copier", 1, WAITING_COPIES_MAX);
+            var copying = worker("chunk-copier", 1, CopyOnWrite.WAITING_MAX);
             var copier = new CopyOnWrite(store, index, copying, onFatal);
             this.sectors =
                     new SectorService(

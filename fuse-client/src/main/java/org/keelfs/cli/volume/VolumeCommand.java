@@ -91,7 +91,7 @@ public final class VolumeCommand {
         @Option(
                 names = "--private",
                 description =
-                        "Only you get its keys: no password of its own, and no administrator can read it. Needs your login, and asks for your password.")
+                        "Only you get its keys: no password of its own, and no administrator can read it. Needs your login, and asks for your password. An administrator allows it by `keelfs quota set --new-private-volumes`.")
         boolean isPrivate;
 
         @Option(

@@ -139,10 +139,18 @@ public final class NodeService {
                 before != null && row.nonVoting().before() != before.row().nonVoting().before();
         boolean resumed = before != null && NodeAdmission.resumes(before.row(), request);
         if (before != null && resumed) {
-            nodes.onResumed(before, row, request.getTotalBytes(), request.getFreeBytes(), clock);
+            nodes.onResumed(
+                    before,
+                    row,
+                    plausible(request.getTotalBytes()),
+                    plausible(request.getFreeBytes()),
+                    clock);
         } else {
             nodes.onRegistered(
-                    row, request.getTotalBytes(), request.getFreeBytes(), clock.nanoTime());
+                    row,
+                    plausible(request.getTotalBytes()),
+                    plausible(request.getFreeBytes()),
+                    clock.nanoTime());
         }
         // One record has the new start and the comparison that it makes due.
         NodeRow stored = nodes.updateRow(row.id(), clock);
@@ -261,8 +269,8 @@ public final class NodeService {
 
     private static NodeReport report(HeartbeatRequest request, Set<ChunkId> unreadable) {
         return new NodeReport(
-                request.getTotalBytes(),
-                request.getFreeBytes(),
+                plausible(request.getTotalBytes()),
+                plausible(request.getFreeBytes()),
                 request.getChunks(),
                 request.getTrafficBytes(),
                 request.getLastScrubMs(),
@@ -276,6 +284,11 @@ public final class NodeService {
                 request.getCertificateUntilMs(),
                 request.getLastErrorMs(),
                 unreadable);
+    }
+
+    /** A node may lie about its disk. Up to 4 PiB, sums and percentages do not overflow. */
+    private static long plausible(long bytes) {
+        return Math.clamp(bytes, 0, 1L << 52);
     }
 
     private void drainBadDisk(NodeRow row, long errors) {

@@ -57,9 +57,15 @@ final class SessionRows {
             String holder,
             SubmitRequest request,
             List<IssuedCommand> commands) {
-        Map<SessionId, Counts> all =
-                holders.computeIfAbsent(
-                        ByteString.copyFrom(row.certificate()), _ -> new HashMap<>());
+        var certificate = ByteString.copyFrom(row.certificate());
+        if (!holders.containsKey(certificate)) {
+            holders.values()
+                    .removeIf(
+                            each ->
+                                    each.keySet().stream()
+                                            .allMatch(id -> sessions.find(id) == null));
+        }
+        Map<SessionId, Counts> all = holders.computeIfAbsent(certificate, _ -> new HashMap<>());
         all.keySet().removeIf(id -> sessions.find(id) == null);
         Counts own = all.computeIfAbsent(row.id(), _ -> new Counts());
         own.answers = Math.max(0, row.answeredSequence() - row.acknowledgedSequence());

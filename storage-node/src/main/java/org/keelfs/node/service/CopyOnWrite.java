@@ -10,6 +10,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.BoundedMap;
+import org.keelfs.base.FairBudget;
 import org.keelfs.base.InvariantViolation;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.model.ChunkId;
@@ -35,6 +36,9 @@ import org.slf4j.LoggerFactory;
 public final class CopyOnWrite {
     private static final Logger LOG = LoggerFactory.getLogger(CopyOnWrite.class);
 
+    /** Copies that wait for their turn. Their clients ask again every few seconds. */
+    public static final int WAITING_MAX = 512;
+
     /** Above the size of any SHARE record. */
     private static final int RECORD_BYTES_MAX = 1 << 20;
 
@@ -48,6 +52,7 @@ public final class CopyOnWrite {
     private final Executor executor;
     private final Consumer<Throwable> onFatal;
     private final ReplicaRegister<Integer> register;
+    private final FairBudget shares = new FairBudget(WAITING_MAX);
 
     /** For each copy in progress, the actions that wait for its end. Guarded by itself. */
     private final Map<ChunkId, List<Consumer<Outcome>>> waiting = new HashMap<>();
@@ -88,7 +93,11 @@ public final class CopyOnWrite {
     }
 
     /** Makes the copy, once at a time for each chunk, and passes its result on. */
-    void copy(RegisterRequest request, Membership.CopySource origin, Consumer<Outcome> then) {
+    void copy(
+            String caller,
+            RegisterRequest request,
+            Membership.CopySource origin,
+            Consumer<Outcome> then) {
         ChunkId chunk = request.chunk();
         synchronized (waiting) {
             var others = waiting.get(chunk);
@@ -98,19 +107,22 @@ public final class CopyOnWrite {
             }
             waiting.put(chunk, new ArrayList<>(List.of(then)));
         }
-        try {
-            executor.execute(
-                    () ->
-                            finish(
-                                    chunk,
-                                    run(
-                                            chunk,
-                                            origin,
-                                            request instanceof RegisterRequest.Promise)));
-        } catch (RejectedExecutionException e) {
-            limited.say("full", chunk + " is not copied here yet: too many copies wait");
-            finish(chunk, Outcome.FAILED);
+        boolean bySealer = request instanceof RegisterRequest.Promise;
+        if (shares.take(caller, 1)) {
+            try {
+                executor.execute(
+                        () -> {
+                            shares.giveBack(caller, 1);
+                            finish(chunk, run(chunk, origin, bySealer));
+                        });
+                return;
+            } catch (RejectedExecutionException _) {
+                shares.giveBack(caller, 1);
+            }
         }
+        limited.say(
+                "full", chunk + " is not copied here yet: too many copies of " + caller + " wait");
+        finish(chunk, Outcome.FAILED);
     }
 
     private void finish(ChunkId chunk, Outcome outcome) {

@@ -214,6 +214,7 @@ public final class SectorService {
                 var origin = membership.origin();
                 if (origin != null && copier.wants(operation.request(), membership)) {
                     copier.copy(
+                            request.callerName(),
                             operation.request(),
                             origin,
                             outcome -> {
