@@ -510,9 +510,9 @@ final class CommandLineTest {
     void aKilledPutLeavesNothing() {
         String killed =
                 "mkdir $L/tmp; export KEELFS_JVM_FLAGS=-Djava.io.tmpdir=$L/tmp; mkfifo $L/slow;"
-                        + " $K put $D $L/slow killed/f & exec 3>$L/slow; echo some >&3;"
-                        + " until [ -e killed ]; do sleep 0.1; done; sleep 1; kill $!; wait $! || true;"
-                        + " ls -A killed $L/tmp | grep -v -e : -e '^$' || echo nothing";
+                        + " $K put $D $L/slow killed/f & exec 3>$L/slow; head -c 8M /dev/urandom >&3;"
+                        + " sleep 1; kill $!; wait $! || true;"
+                        + " test ! -e killed; ls -A $L/tmp | grep . || echo nothing";
         assertEquals("nothing\n", withKeelfs(killed));
         // A session that is not closed keeps its lease on the root for 35 s.
         cluster.shell("timeout 20 mkdir after-the-put", SHELL).orThrow();
