@@ -238,6 +238,25 @@ final class ChangedClientAtNodesTest {
     }
 
     @Test
+    void aNewSmallFileIsSealedBeforeItsFirstReaderComes() throws Exception {
+        long inode =
+                Long.parseLong(
+                        sh("truncate -s 9 idle; chmod 666 idle; sync idle; stat -c %i idle")
+                                .strip());
+        try (var writer = new RawSession(cluster, "attacker")) {
+            Layout layout =
+                    writer.layout(
+                            inode,
+                            true,
+                            want ->
+                                    want.setWrite(true)
+                                            .setWrappedKey(ByteString.copyFromUtf8("key")));
+            assertEquals(0, staleReplicas(writer, layout));
+            await().atMost(Duration.ofSeconds(30)).until(() -> staleReplicas(writer, layout) >= 2);
+        }
+    }
+
+    @Test
     void rootReadsNoOldCacheAfterAnUnreportedWrite() throws Exception {
         long inode = file("unreported", "666");
         try (var attacker = new RawSession(cluster, "attacker")) {

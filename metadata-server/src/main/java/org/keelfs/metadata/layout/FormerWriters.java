@@ -43,9 +43,16 @@ final class FormerWriters {
     /** The longest time that the sealer of a later epoch gets. */
     private static final long RETRY_NS = 4 * LayoutRules.SEAL_TIMEOUT_NS;
 
+    /** For a larger file, the seal is a small part of the first read. */
+    private static final long SMALL_BYTES = 1 << 20;
+
+    /** A new small file that is unchanged for this long is most likely complete. */
+    private static final long IDLE_NS = 5_000_000_000L;
+
     private record Key(ChunkId chunk, SessionId session) {}
 
     /**
+     * @param idleAtNs when to look whether a new chunk is idle; null: never
      * @param endingSinceNs null until a later epoch exists
      */
     private record Grant(
@@ -53,9 +60,14 @@ final class FormerWriters {
             InodeId inode,
             long epoch,
             boolean isShared,
+            @Nullable Long idleAtNs,
             @Nullable Long endingSinceNs) {
+        Grant idleAt(@Nullable Long atNs) {
+            return new Grant(writer, inode, epoch, isShared, atNs, endingSinceNs);
+        }
+
         Grant ending(long nowNs) {
-            return new Grant(writer, inode, epoch, isShared, nowNs);
+            return new Grant(writer, inode, epoch, isShared, null, nowNs);
         }
     }
 
@@ -91,7 +103,10 @@ final class FormerWriters {
         var key = new Key(row.id(), writer.session());
         if (writer.rights().isLimited()
                 && (grants.containsKey(key) || shares.take(writer.certificate(), 1))) {
-            grants.put(key, new Grant(writer, inode, row.epoch(), row.isShared(), null));
+            boolean isNew =
+                    row.epoch() == row.createdEpoch() && row.index() == 0 && !row.isShared();
+            Long idleAtNs = isNew ? context.clock().nanoTime() + IDLE_NS : null;
+            grants.put(key, new Grant(writer, inode, row.epoch(), row.isShared(), idleAtNs, null));
         }
     }
 
@@ -120,13 +135,31 @@ final class FormerWriters {
                             || !verdicts.computeIfAbsent(
                                     List.of(key.session, grant.inode, grant.isShared),
                                     _ -> mayWrite(grant));
-            Grant left = isDue ? end(key.chunk, grant) : grant;
+            Grant left = isDue ? end(key.chunk, grant) : endIfIdle(key.chunk, grant);
             if (left != null && !(isCrowded && left.endingSinceNs != null)) {
                 grants.put(key, left);
             } else {
                 shares.giveBack(holder, 1);
             }
         }
+    }
+
+    /**
+     * A mount keeps its leases until a reader comes. That reader would wait for one seal for each
+     * file.
+     */
+    private @Nullable Grant endIfIdle(ChunkId chunk, Grant grant) {
+        long nowNs = context.clock().nanoTime();
+        if (grant.idleAtNs == null || nowNs - grant.idleAtNs < 0) {
+            return grant;
+        }
+        InodeRow file = context.log().read(tables -> tables.inode(grant.inode));
+        if (file == null
+                || file.attributes().size() == 0
+                || Math.abs(context.clock().wallNs() - file.attributes().ctimeNs()) < IDLE_NS) {
+            return grant.idleAt(nowNs + IDLE_NS / 4);
+        }
+        return file.attributes().size() <= SMALL_BYTES ? end(chunk, grant) : grant.idleAt(null);
     }
 
     /**
