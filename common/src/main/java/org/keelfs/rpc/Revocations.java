@@ -23,7 +23,7 @@ final class Revocations {
             return null;
         }
         return identity.role() == Role.PERSON
-                ? REASON + ": the user is disabled or removed, or her password was reset"
+                ? REASON + ": the user is disabled or removed, or her password was reset or changed"
                 : REASON;
     }
 

@@ -9,9 +9,11 @@ import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.Principal;
 import java.security.PrivateKey;
+import java.security.Signature;
 import java.security.cert.Certificate;
 import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
+import java.security.interfaces.RSAKey;
 import java.util.function.Supplier;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.KeyManagerFactory;
@@ -58,16 +60,30 @@ public final class PresentCertificate extends X509ExtendedKeyManager {
         }
         KeyStore store = KeyStore.getInstance(TlsContexts.KEY_STORE);
         store.load(null, null);
-        store.setKeyEntry(
-                ALIAS,
-                TlsIdentity.readKey(key, certificates[0].getPublicKey().getAlgorithm()),
-                new char[0],
-                certificates);
+        PrivateKey own = TlsIdentity.readKey(key, certificates[0].getPublicKey().getAlgorithm());
+        if (!isKeyOf(own, certificates[0])) {
+            throw new IOException(key + " is not the key of " + chain);
+        }
+        store.setKeyEntry(ALIAS, own, new char[0], certificates);
         var keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
         keys.init(store, new char[0]);
         SSLContext tls = SSLContext.getInstance("TLSv1.3");
         tls.init(keys.getKeyManagers(), null, null);
         return tls;
+    }
+
+    private static boolean isKeyOf(PrivateKey key, Certificate certificate)
+            throws GeneralSecurityException {
+        if (key instanceof RSAKey own && certificate.getPublicKey() instanceof RSAKey shown) {
+            return own.getModulus().equals(shown.getModulus());
+        }
+        var signature =
+                Signature.getInstance(
+                        key.getAlgorithm().equals("EC") ? "SHA256withECDSA" : key.getAlgorithm());
+        signature.initSign(key);
+        byte[] signed = signature.sign();
+        signature.initVerify(certificate.getPublicKey());
+        return signature.verify(signed);
     }
 
     @Override

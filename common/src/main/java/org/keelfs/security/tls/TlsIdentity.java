@@ -76,7 +76,7 @@ public record TlsIdentity(X509Certificate authority, X509Certificate certificate
         int begin = pem.indexOf(KEY_BEGIN);
         int end = pem.indexOf(KEY_END);
         if (begin < 0 || end < begin) {
-            throw new IOException(file + " is not a private key in PEM");
+            throw new IOException(file + " is not a private key in PEM (PKCS#8)");
         }
         try {
             byte[] der =

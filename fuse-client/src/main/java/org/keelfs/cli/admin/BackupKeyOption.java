@@ -1,13 +1,17 @@
 package org.keelfs.cli.admin;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.backup.BackupFile;
+import org.keelfs.base.AtomicFile;
 import org.keelfs.base.FsException;
+import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.PasswordFile;
+import org.keelfs.cli.host.PasswordRotation;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.crypto.BackupKey;
@@ -56,5 +60,24 @@ public final class BackupKeyOption {
         }
         BackupFile.authenticate(backup, key);
         return key;
+    }
+
+    /** Makes the named key that of this host. Another one stays beside its file. */
+    void install(InstallPaths paths) throws IOException {
+        byte[] text = PasswordFile.read(file(paths));
+        Path own = paths.backupKey();
+        if (!Files.exists(own)) {
+            new ConfigFiles(paths).prepare();
+            AtomicFile.write(own, text, "rw-------");
+        } else if (!new String(Files.readAllBytes(own), StandardCharsets.UTF_8)
+                .strip()
+                .equals(new String(text, StandardCharsets.UTF_8))) {
+            try (var rotation = new PasswordRotation(own)) {
+                AtomicFile.write(rotation.next(), text, "rw-------");
+                System.out.println(
+                        "the key of this backup is in use again; the other one is in "
+                                + rotation.finish());
+            }
+        }
     }
 }

@@ -9,6 +9,7 @@ import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.InstallPaths;
+import org.keelfs.cli.host.PasswordFile;
 import org.keelfs.cli.host.PasswordRotation;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
@@ -16,6 +17,7 @@ import org.keelfs.cli.session.AdminConfig;
 import org.keelfs.cli.session.AdminConnection;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.config.TlsFiles;
+import org.keelfs.crypto.BackupKey;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.MetadataProto.SetBackupKeyRequest;
@@ -74,8 +76,8 @@ public final class MetadataBackupKey implements Callable<Integer> {
             }
         }
         System.err.printf(
-                "the backup key is in %s: keep a copy on another host, apart from the backups%n",
-                file);
+                "the backup key is in %s, and has the id %s: keep a copy on another host, apart from the backups%n",
+                file, new BackupKey(PasswordFile.read(file)).id());
     }
 
     private static void send(AdminConnection leader, Path file)

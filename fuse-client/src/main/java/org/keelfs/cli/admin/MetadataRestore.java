@@ -205,6 +205,9 @@ final class MetadataRestore implements Callable<Integer> {
                     unpacked.resolve(STORE), data.resolve(STORE), StandardCopyOption.ATOMIC_MOVE);
             FileTrees.sync(data);
             server.configure();
+            if (key != null) {
+                keyFile.install(files.paths());
+            }
             server.handOver(owned);
             former.remove(server.name());
             report(server, former);

@@ -112,13 +112,23 @@ final class BackupTest {
             cluster.kill9(SERVER);
             Path key = cluster.directory().resolve("pki/ca.key");
             String authority = Files.readString(key);
+            bash(cluster, "mv run/secret/backup.key kept.key");
             bash(
                     cluster,
                     "rm -r run/data/metadata1 run/conf/{metadata1,admin}.yaml run/pki/{ca.key,metadata1.*,admin.*}");
 
-            restore(cluster, file).orThrow();
+            cluster.keelfs(
+                            "metadata",
+                            "restore",
+                            file.toString(),
+                            "--dir",
+                            cluster.directory().toString(),
+                            "--key-file",
+                            directory.resolve("kept.key").toString())
+                    .orThrow();
             cluster.up();
 
+            cluster.admin("metadata", "backup", "--verify", file.toString()).orThrow();
             assertEquals(authority, Files.readString(key));
             check(cluster, "old");
             write(cluster, "new");
