@@ -55,8 +55,14 @@ public final class ImportCommand implements Callable<Integer> {
     @Option(
             names = "--force",
             description =
-                    "Apply a stream of `export --since` although the directory is not marked as a copy of the older snapshot.")
+                    "Apply a stream of `export --since` although the directory is not marked as a copy of the older snapshot. Allow --delete in a directory that is no copy.")
     boolean force;
+
+    @Option(
+            names = "--delete",
+            description =
+                    "With the stream of a whole snapshot: remove all other names, so that the directory is a copy again.")
+    boolean deletes;
 
     @Override
     public Integer call() throws IOException {
@@ -68,6 +74,9 @@ public final class ImportCommand implements Callable<Integer> {
         requireTargetInVolume();
         Path path = Path.of(source);
         boolean isDirectory = !isInput && Files.isDirectory(path);
+        if (deletes && isDirectory) {
+            throw new CliException(ExitCode.USAGE, "--delete needs the stream of `keelfs export`");
+        }
         try (InputStream in = isInput || isDirectory ? System.in : Files.newInputStream(path);
                 var session = options.open("(import)", Volume.SETTINGS)) {
             var run =
@@ -83,7 +92,7 @@ public final class ImportCommand implements Callable<Integer> {
             if (isDirectory) {
                 run.fromDirectory(path);
             } else {
-                run.fromStream(in, force);
+                run.fromStream(in, force, deletes);
             }
         }
         return ExitCode.OK;

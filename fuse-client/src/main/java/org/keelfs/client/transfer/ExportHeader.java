@@ -2,6 +2,8 @@ package org.keelfs.client.transfer;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -16,12 +18,16 @@ final class ExportHeader {
     /** The last comment of an export that has left entries out. */
     static final String INCOMPLETE = "keelfs incomplete";
 
+    /** The comment behind a file whose bytes could not all be read. Zeros stand in for the rest. */
+    static final String PADDED = "keelfs padded";
+
     /** An import keeps all lines in memory. This is enough for about 700,000 names. */
     private static final long BYTES_MAX = 48 << 20;
 
     private static final String PREFIX = "keelfs ";
 
     private final List<OldName> oldNames = new ArrayList<>();
+    private final Set<EntryPath> unreadable = new TreeSet<>();
     private @Nullable String snapshot;
     private @Nullable String since;
     private boolean isIncomplete;
@@ -55,6 +61,15 @@ final class ExportHeader {
         return lines;
     }
 
+    /** The comment for a file whose bytes the stream lacks. */
+    static String unreadable(EntryPath path) {
+        return PREFIX + "unreadable " + EntryPath.escape(path.raw());
+    }
+
+    Set<EntryPath> unreadable() {
+        return unreadable;
+    }
+
     private static void requireRoom(long bytes) {
         if (bytes > BYTES_MAX) {
             throw new TransferException(
@@ -85,6 +100,8 @@ final class ExportHeader {
         switch (words.length < 2 ? "" : words[1] + words.length) {
             case "snapshot3" -> snapshot = words[2];
             case "since3" -> since = words[2];
+            case "padded2" -> {}
+            case "unreadable3" -> unreadable.add(path(words[2]));
             case "remove4" ->
                     oldNames.add(new OldName(path(words[3]), words[2].equals("directory"), null));
             case "move5" ->

@@ -9,12 +9,17 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.ExecutorService;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Plural;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.transfer.TreeSource.DataRange;
@@ -33,9 +38,6 @@ final class ExportWriter implements AutoCloseable {
     /** Files that are read at a time. */
     private static final int AHEAD_MAX = 64;
 
-    /** A worker reads a file up to this size into memory. */
-    private static final int SMALL_BYTES = 256 << 10;
-
     private static final int SECTOR_BYTES = SectorRun.SECTOR_BYTES;
 
     private final Volume tree;
@@ -44,6 +46,9 @@ final class ExportWriter implements AutoCloseable {
     private final TransferReport report;
     private final ExecutorService workers;
     private final Deque<CompletableFuture<@Nullable Prepared>> ahead = new ArrayDeque<>();
+
+    /** The files whose bytes could not be read. Workers add to it too. */
+    private final Set<EntryPath> unreadable = new ConcurrentSkipListSet<>();
 
     private record Prepared(TreeEntry entry, List<DataRange> ranges, TarWriter.Body body) {}
 
@@ -83,14 +88,35 @@ final class ExportWriter implements AutoCloseable {
         } catch (CompletionException e) {
             throw e.getCause() instanceof RuntimeException cause ? cause : e;
         }
-        if (next != null) {
-            try {
-                tar.write(next.entry(), next.ranges(), next.body());
-            } catch (FsException e) {
-                throw TransferReport.at(next.entry().path(), e);
-            }
-            report.onCopied(1, 0);
+        if (next == null) {
+            return;
         }
+        EntryPath path = next.entry().path();
+        if (next.entry().linkTo() instanceof EntryPath first && unreadable.contains(first)) {
+            onFailure(path, new FsException(Errno.EIO, "it is a hard link to " + first));
+            return;
+        }
+        tar.write(next.entry(), next.ranges(), next.body());
+        if (unreadable.contains(path)) {
+            tar.writeComments(List.of(ExportHeader.PADDED));
+        }
+        report.onCopied(1, 0);
+    }
+
+    private void onFailure(EntryPath path, FsException failure) {
+        report.onFailure(path, failure);
+        if (failure.errno() == Errno.EIO) {
+            unreadable.add(path);
+        }
+    }
+
+    /** The last comments of the stream, after {@link #drain}. */
+    List<String> trailer() {
+        var lines = new ArrayList<>(unreadable.stream().map(ExportHeader::unreadable).toList());
+        if (report.failures() > lines.size()) {
+            lines.add(ExportHeader.INCOMPLETE);
+        }
+        return lines;
     }
 
     private @Nullable Prepared prepareOrNull(
@@ -98,7 +124,11 @@ final class ExportWriter implements AutoCloseable {
         try {
             return prepare(path, file, linkTo);
         } catch (FsException e) {
-            report.onFailure(path, e);
+            if (file.isRegular()) {
+                onFailure(path, e);
+            } else {
+                report.onFailure(path, e);
+            }
             return null;
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -129,11 +159,12 @@ final class ExportWriter implements AutoCloseable {
             return new Prepared(entry, List.of(), _ -> {});
         }
         List<DataRange> ranges = rangesOf(file);
-        if (file.size() > SMALL_BYTES) {
-            return new Prepared(entry, ranges, out -> copy(file, ranges, out));
+        long stored = ranges.stream().mapToLong(DataRange::length).sum();
+        if (stored > TarReader.SMALL_BYTES) {
+            return new Prepared(entry, ranges, out -> copyOrPad(path, file, ranges, out));
         }
-        var bytes = new ByteArrayOutputStream((int) file.size());
-        copy(file, ranges, bytes);
+        var bytes = new ByteArrayOutputStream((int) stored);
+        copy(file, ranges, bytes, _ -> {});
         return new Prepared(entry, ranges, bytes::writeTo);
     }
 
@@ -172,7 +203,36 @@ final class ExportWriter implements AutoCloseable {
         }
     }
 
-    private void copy(Attributes file, List<DataRange> ranges, OutputStream out)
+    /**
+     * The header is written already. So zeros fill the rest of an unreadable file, as in GNU tar.
+     */
+    private void copyOrPad(
+            EntryPath path, Attributes file, List<DataRange> ranges, OutputStream out)
+            throws IOException {
+        var left = new AtomicLong(ranges.stream().mapToLong(DataRange::length).sum());
+        try {
+            copy(file, ranges, out, count -> left.addAndGet(-count));
+        } catch (FsException e) {
+            if (e.errno() != Errno.EIO) {
+                throw TransferReport.at(path, e);
+            }
+            onFailure(
+                    path,
+                    new FsException(
+                            Errno.EIO,
+                            "%s; the stream has zeros for its last %s"
+                                    .formatted(e.getMessage(), Plural.of(left.get(), "byte")),
+                            e));
+            var zeros = new byte[DataRange.BLOCK_BYTES];
+            for (long rest = left.get(); rest > 0; rest -= zeros.length) {
+                int count = (int) Math.min(rest, zeros.length);
+                out.write(zeros, 0, count);
+            }
+        }
+    }
+
+    private void copy(
+            Attributes file, List<DataRange> ranges, OutputStream out, IntConsumer onWritten)
             throws IOException {
         var block = new byte[(int) Math.min(file.size(), DataRange.BLOCK_BYTES)];
         long handle = files.open(tree.call(), file.inode(), OpenFlags.READ_ONLY).handle();
@@ -191,6 +251,7 @@ final class ExportWriter implements AutoCloseable {
                     FsException.require(
                             got == count, Errno.EIO, "the file is shorter than its size");
                     out.write(block, 0, count);
+                    onWritten.accept(count);
                     report.onCopied(0, count);
                 }
             }

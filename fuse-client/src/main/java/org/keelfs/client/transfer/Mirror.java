@@ -4,7 +4,12 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -23,7 +28,8 @@ import org.keelfs.namespace.Xattrs;
  * directory, and moves and removes the old names (DESIGN, "Export and import"). Used by one thread.
  *
  * <p>The xattr {@link Xattrs#IMPORT_STATE} of the directory tells how far the last import came.
- * Each step can be repeated. The state changes only when the step before is durable.
+ * Each step can be repeated. The state changes only when the step before is durable. Further lines
+ * name the files that are missing or old, because an export could not read them.
  */
 final class Mirror {
     /** The old names are going into the staging directory. No new name exists yet. */
@@ -34,6 +40,17 @@ final class Mirror {
 
     /** The directory is equal to the snapshot. */
     private static final String DONE = "done ";
+
+    /**
+     * Half of the room for the xattrs of an inode. With more unreadable files, the import stays
+     * unfinished.
+     */
+    private static final int STATE_BYTES_MAX = 32 << 10;
+
+    private static final String RESYNC = "import a whole snapshot with --delete";
+
+    /** The unreadable files, by their present paths. */
+    private final Set<EntryPath> missing = new TreeSet<>();
 
     private final Volume tree;
     private final Runnable sync;
@@ -59,11 +76,24 @@ final class Mirror {
         }
     }
 
-    /** Prepares for a whole snapshot. Returns whether the directory will be equal to it. */
-    boolean beginWhole(String snapshot) {
+    /**
+     * Prepares for a whole snapshot. Returns whether the directory will be equal to it.
+     *
+     * @param deletes whether the import removes all other names
+     */
+    boolean beginWhole(String snapshot, boolean deletes, boolean force) {
         if (List.of(IN + snapshot, DONE + snapshot).contains(state())
                 || !tree.list(tree.top()).hasNext()) {
             setState(IN + snapshot);
+            return true;
+        }
+        if (deletes) {
+            if (state().isEmpty() && !force) {
+                throw new TransferException(
+                        Errno.EPERM,
+                        "the directory is not a copy of a snapshot: add --force to delete its other files all the same");
+            }
+            setState(IN + snapshot + " --delete");
             return true;
         }
         if (state().isEmpty()) {
@@ -71,6 +101,57 @@ final class Mirror {
         }
         forget();
         return false;
+    }
+
+    /** Reads the unreadable files of earlier streams. Returns whether there are any. */
+    boolean loadMissing() {
+        stored().lines()
+                .skip(1)
+                .forEach(line -> missing.add(EntryPath.parse(EntryPath.unescape(line))));
+        return !missing.isEmpty();
+    }
+
+    /**
+     * Returns whether an entry can be written. New attributes or names of a missing file cannot.
+     */
+    boolean onEntry(TreeEntry entry) {
+        if (entry.linkTo() instanceof EntryPath first && missing.contains(first)) {
+            missing.add(entry.path());
+            return false;
+        }
+        missing.remove(entry.path());
+        return true;
+    }
+
+    /** The path after the moves, or null if the name is removed. The deepest old name decides. */
+    private static @Nullable EntryPath moved(EntryPath path, Map<EntryPath, OldName> oldNames) {
+        for (EntryPath step : path.steps().reversed()) {
+            if (oldNames.get(step) instanceof OldName old) {
+                return old.to() instanceof EntryPath to
+                        ? new EntryPath(to.raw() + path.raw().substring(step.raw().length()))
+                        : null;
+            }
+        }
+        return path;
+    }
+
+    private void moveMissing(List<OldName> oldNames) {
+        Map<EntryPath, OldName> byPath = new HashMap<>();
+        if (!missing.isEmpty()) {
+            oldNames.forEach(old -> byPath.put(old.from(), old));
+        }
+        Set<EntryPath> replaced =
+                byPath.values().stream()
+                        .filter(old -> !missing.contains(old.from()))
+                        .flatMap(old -> Stream.ofNullable(old.to()))
+                        .collect(Collectors.toSet());
+        List<EntryPath> now =
+                missing.stream()
+                        .flatMap(path -> Stream.ofNullable(moved(path, byPath)))
+                        .filter(path -> !replaced.contains(path))
+                        .toList();
+        missing.clear();
+        missing.addAll(now);
     }
 
     boolean isAt(String snapshot) {
@@ -125,11 +206,36 @@ final class Mirror {
             tree.remove(tree.top(), staging.name(), true);
             sync.run();
         }
+        moveMissing(oldNames);
     }
 
-    /** All entries are written. */
-    void onComplete(String snapshot) {
-        setState(DONE + snapshot);
+    /**
+     * All entries are written, except the files that the export could not read. Reports all files
+     * that are missing.
+     */
+    void onComplete(String snapshot, Set<EntryPath> unreadable) {
+        missing.addAll(unreadable);
+        if (withMissing(DONE + snapshot).length() <= STATE_BYTES_MAX) {
+            setState(DONE + snapshot);
+        }
+        tell(missing);
+    }
+
+    /** Reports files that an export could not read. */
+    void tell(Set<EntryPath> unreadable) {
+        unreadable.forEach(
+                path ->
+                        report.onLeftOut(
+                                path,
+                                "the export could not read this file, so it is missing or old here; write it anew, or "
+                                        + RESYNC));
+    }
+
+    private String withMissing(String state) {
+        return state
+                + missing.stream()
+                        .map(path -> "\n" + EntryPath.escape(path.raw()))
+                        .collect(Collectors.joining());
     }
 
     private void requireAt(String since) {
@@ -144,7 +250,8 @@ final class Mirror {
                                 ? "is a copy of " + nameIn(state)
                                 : "has an unfinished import of "
                                         + nameIn(state)
-                                        + "; run that import again first";
+                                        + "; run that import again first, or "
+                                        + RESYNC;
         throw new TransferException(
                 Errno.EPERM,
                 "the stream has the changes since %s, but the directory %s"
@@ -163,7 +270,7 @@ final class Mirror {
         Attributes found = tree.find(old.from());
         boolean fits =
                 found == null
-                        ? force && old.to() == null
+                        ? missing.contains(old.from()) || (force && old.to() == null)
                         : found.isDirectory() == old.isDirectory();
         if (!fits) {
             throw new TransferException(
@@ -178,7 +285,9 @@ final class Mirror {
         Attributes found = tree.find(old.from());
         if (found == null) {
             FsException.require(
-                    staged == null || tree.find(stage, staged) != null,
+                    staged == null
+                            || missing.contains(old.from())
+                            || tree.find(stage, staged) != null,
                     Errno.ENOENT,
                     "the name is missing");
             return;
@@ -221,6 +330,10 @@ final class Mirror {
     }
 
     private String state() {
+        return stored().lines().findFirst().orElse("");
+    }
+
+    private String stored() {
         try {
             return EntryPath.raw(
                     tree.files().getXattr(tree.call(), tree.top(), Xattrs.IMPORT_STATE));
@@ -244,7 +357,7 @@ final class Mirror {
                             tree.call(),
                             top.inode(),
                             Xattrs.IMPORT_STATE,
-                            EntryPath.bytes(state),
+                            EntryPath.bytes(withMissing(state)),
                             0,
                             false);
         }

@@ -129,7 +129,7 @@ public final class SnapshotExport {
                     rootOf(name).inode().equals(tree.top()),
                     Errno.ESTALE,
                     "the snapshot was deleted meanwhile");
-            tar.writeComments(report.isComplete() ? List.of() : List.of(ExportHeader.INCOMPLETE));
+            tar.writeComments(writer.trailer());
             tar.finish();
         } finally {
             report.end();

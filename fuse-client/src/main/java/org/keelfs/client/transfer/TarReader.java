@@ -49,8 +49,11 @@ final class TarReader implements TreeSource {
     private static final int BLOCK = TarConstants.DEFAULT_RCDSIZE;
     private static final int BUFFER_BYTES = 64 << 10;
 
-    /** A file up to this size waits in memory for a worker. */
-    private static final int SMALL_BYTES = 256 << 10;
+    /**
+     * A file up to this size waits in memory for a worker. An export reads it before its header,
+     * and so never pads it.
+     */
+    static final int SMALL_BYTES = 256 << 10;
 
     /** The place of the real size in the header of a sparse file in the format GNU. */
     private static final int REAL_SIZE_AT = 483;
@@ -545,6 +548,21 @@ final class TarReader implements TreeSource {
                     sink.accept(at, ByteBuffer.wrap(block, 0, count));
                 }
             }
+            if (isPadded()) {
+                throw new TreeSource.PaddedException();
+            }
+        }
+
+        /** Looks ahead for the comment behind the entry. */
+        private boolean isPadded() throws IOException {
+            var _ = read(nextHeader - position);
+            in.mark(2 * BLOCK);
+            byte[] next = read(2 * BLOCK);
+            in.reset();
+            position = nextHeader;
+            return next[TarConstants.LF_OFFSET] == TarConstants.LF_PAX_GLOBAL_EXTENDED_HEADER
+                    && EntryPath.raw(next)
+                            .contains(PaxRecords.COMMENT + "=" + ExportHeader.PADDED + "\n");
         }
 
         @Override

@@ -3,6 +3,7 @@ package org.keelfs.client.transfer;
 import java.util.EnumSet;
 import java.util.Locale;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -39,6 +40,12 @@ public final class TransferReport {
                     Errno.EFBIG,
                     Errno.EOPNOTSUPP);
 
+    /**
+     * EIO concerns one file, unless nothing else has worked for this long. Each further file would
+     * wait for its timeout.
+     */
+    private static final long OUTAGE_NS = TimeUnit.MINUTES.toNanos(3);
+
     private final Consumer<String> messages;
     private final ProgressLine line;
     private final long startNs = System.nanoTime();
@@ -46,6 +53,13 @@ public final class TransferReport {
     private long entries;
     private long bytes;
     private long failures;
+    private long progressNs = startNs;
+
+    /**
+     * Failures with EIO count twice against the entries since then: a failed entry may count as
+     * copied too.
+     */
+    private int unreadable;
 
     /** 0: unknown. */
     private long totalEntries;
@@ -78,6 +92,11 @@ public final class TransferReport {
         entries += moreEntries;
         bytes += moreBytes;
         long nowNs = System.nanoTime();
+        unreadable -= moreEntries;
+        if (moreBytes > 0 || unreadable <= 0) {
+            progressNs = nowNs;
+            unreadable = 0;
+        }
         if (line.isShown() && nowNs - drawnNs >= REDRAW_NS) {
             drawnNs = nowNs;
             if (totalEntries == 0) {
@@ -99,10 +118,15 @@ public final class TransferReport {
 
     /** Reports the failure of one entry. Throws a failure that must end the command. */
     void onFailure(Object path, FsException failure) {
-        if (!isOfOneEntry(failure)) {
+        if (failure.errno() == Errno.EIO ? isOutage() : !isOfOneEntry(failure)) {
             throw at(path, failure);
         }
         onLeftOut(path, reason(failure));
+    }
+
+    private synchronized boolean isOutage() {
+        unreadable += 2;
+        return unreadable > 2 && System.nanoTime() - progressNs > OUTAGE_NS;
     }
 
     /** Runs the step of one entry, and passes its failure to {@link #onFailure}. */
@@ -132,8 +156,8 @@ public final class TransferReport {
         warn(path + ": " + why);
     }
 
-    synchronized boolean isComplete() {
-        return failures == 0;
+    synchronized long failures() {
+        return failures;
     }
 
     /** Leaves the last line of progress on the terminal. */

@@ -6,6 +6,7 @@ import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.concurrent.ExecutorService;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
@@ -62,16 +63,22 @@ public final class TreeImport {
     }
 
     /**
-     * @param force applies a stream of changes also to a directory in another state
+     * @param force applies the stream also to a directory in another state
+     * @param deletes removes the names that a whole export lacks
      */
-    public void fromStream(InputStream in, boolean force) throws IOException {
+    public void fromStream(InputStream in, boolean force, boolean deletes) throws IOException {
         var header = new ExportHeader();
         var source = new TarReader(in, report, header::onComment);
         // The header is complete when the first entry has come. Nothing changes before.
         Sourced first = source.next();
+        String snapshot = header.snapshot();
+        String since = header.since();
+        if (deletes && (snapshot == null || since != null)) {
+            throw new TransferException(
+                    Errno.EINVAL, "--delete needs the stream of `keelfs export` without --since");
+        }
         Volume tree = target();
         var mirror = new Mirror(tree, sync, report);
-        String snapshot = header.snapshot();
         if (snapshot == null) {
             mirror.forget();
             copy(first, source, tree, SourceKind.TAR);
@@ -82,8 +89,7 @@ public final class TreeImport {
                 tree.files().openDirectory(tree.call(), tree.top(), OpenFlags.READ_ONLY).handle();
         try {
             lock(tree, handle);
-            String since = header.since();
-            if (since != null && mirror.isAt(snapshot)) {
+            if (since != null && !mirror.loadMissing() && mirror.isAt(snapshot)) {
                 report.warn("the directory has these changes already");
                 in.transferTo(OutputStream.nullOutputStream());
                 // The first entry is the top directory. The last run may have ended before it set
@@ -91,21 +97,58 @@ public final class TreeImport {
                 copy(first, () -> null, tree, SourceKind.EXPORT);
                 return;
             }
-            boolean isCopy = since != null || mirror.beginWhole(snapshot);
-            if (since != null) {
+            boolean isCopy = since != null || mirror.beginWhole(snapshot, deletes, force);
+            if (since != null && !mirror.isAt(snapshot)) {
                 mirror.beginChanges(snapshot, since, header.oldNames(), force);
             }
-            copy(first, source, tree, isCopy ? SourceKind.EXPORT : SourceKind.TAR);
+            if (deletes) {
+                copyAndPrune(first, source, tree, header, force);
+            } else {
+                copy(
+                        first,
+                        source,
+                        tree,
+                        isCopy ? SourceKind.EXPORT : SourceKind.TAR,
+                        mirror::onEntry,
+                        () -> {});
+            }
+            if (isCopy && !header.isIncomplete() && report.failures() == 0) {
+                mirror.onComplete(snapshot, header.unreadable());
+            } else {
+                mirror.tell(header.unreadable());
+            }
             if (header.isIncomplete()) {
                 throw new TransferException(Errno.EIO, "the export has left entries out");
             }
             report.requireComplete();
-            if (isCopy) {
-                mirror.onComplete(snapshot);
-            }
         } finally {
             tree.files().release(tree.call(), tree.top(), handle, handle, true);
         }
+    }
+
+    /** A name that is left out of the stream may still exist in the source. */
+    private void copyAndPrune(
+            @Nullable Sourced first,
+            TreeSource source,
+            Volume tree,
+            ExportHeader header,
+            boolean force)
+            throws IOException {
+        var pruner = new Pruner(tree, report);
+        copy(
+                first,
+                source,
+                tree,
+                SourceKind.EXPORT,
+                entry -> {
+                    pruner.onEntry(entry);
+                    return true;
+                },
+                () -> {
+                    if (!header.isIncomplete() && report.failures() == 0) {
+                        pruner.prune(header.unreadable(), force);
+                    }
+                });
     }
 
     private Volume target() {
@@ -137,15 +180,35 @@ public final class TreeImport {
         }
     }
 
-    /** The entries in front of the damage of a stream are imported. */
     private void copy(@Nullable Sourced first, TreeSource source, Volume tree, SourceKind kind)
+            throws IOException {
+        copy(first, source, tree, kind, _ -> true, () -> {});
+    }
+
+    /**
+     * The entries in front of the damage of a stream are imported.
+     *
+     * @param atEnd runs after all files of a sound stream, before the directories get their
+     *     attributes
+     */
+    private void copy(
+            @Nullable Sourced first,
+            TreeSource source,
+            Volume tree,
+            SourceKind kind,
+            Predicate<TreeEntry> takes,
+            Runnable atEnd)
             throws IOException {
         IOException damage = null;
         try (var writer = new TreeWriter(tree, report, kind, workers.get())) {
             try {
                 for (Sourced next = first; next != null; next = source.next()) {
-                    writer.write(next);
+                    if (takes.test(next.entry())) {
+                        writer.write(next);
+                    }
                 }
+                writer.awaitFiles();
+                atEnd.run();
             } catch (IOException e) {
                 damage = e;
             } catch (UncheckedIOException e) {

@@ -32,6 +32,14 @@ interface TreeSource {
         default void close() {}
     }
 
+    /**
+     * The end of contents that an export has filled with zeros. The export names the file at its
+     * end.
+     */
+    final class PaddedException extends IOException {
+        private static final long serialVersionUID = 1L;
+    }
+
     /** An entry and its contents, which the receiver closes. */
     record Sourced(TreeEntry entry, Contents contents) {}
 

@@ -122,6 +122,8 @@ final class TreeWriter implements AutoCloseable {
             step.run();
         } catch (FsException e) {
             report.onFailure(path, e);
+        } catch (TreeSource.PaddedException _) {
+            // The old file stays.
         } catch (LocalFiles.LocalException e) {
             report.onLeftOut(path, String.valueOf(e.getMessage()));
         } catch (IOException e) {
@@ -312,15 +314,20 @@ final class TreeWriter implements AutoCloseable {
         }
     }
 
+    /** Waits for the files. */
+    void awaitFiles() {
+        List.copyOf(pending.keySet()).forEach(this::await);
+    }
+
     /** Waits for the files, and gives the directories their attributes. */
     void finish() {
-        List.copyOf(pending.keySet()).forEach(this::await);
+        awaitFiles();
         directories.forEach(
                 (inode, entry) ->
                         start(
                                 entry.path(),
                                 () -> run(entry.path(), () -> finishDirectory(entry, inode))));
-        List.copyOf(pending.keySet()).forEach(this::await);
+        awaitFiles();
     }
 
     /** The top directory existed before. It may belong to another user, and may have pack rules. */

@@ -75,7 +75,7 @@ final class TransferHost implements AutoCloseable {
     }
 
     void importStream(byte[] stream, String to) throws IOException {
-        importer(files, ROOT, to).fromStream(new ByteArrayInputStream(stream), false);
+        importer(files, ROOT, to).fromStream(new ByteArrayInputStream(stream), false, false);
     }
 
     /**

@@ -339,7 +339,7 @@ final class TransferTest {
                     };
             try {
                 target.importer(dying, call, to)
-                        .fromStream(new ByteArrayInputStream(stream), false);
+                        .fromStream(new ByteArrayInputStream(stream), false, false);
                 break;
             } catch (FsException e) {
                 assertEquals(Errno.EINTR, e.errno(), e.toString());
@@ -347,7 +347,8 @@ final class TransferTest {
                 throw new AssertionError(target.messages.toString(), e);
             }
         }
-        target.importer(target.files, call, to).fromStream(new ByteArrayInputStream(stream), false);
+        target.importer(target.files, call, to)
+                .fromStream(new ByteArrayInputStream(stream), false, false);
     }
 
     @Test
@@ -397,7 +398,7 @@ final class TransferTest {
             target.importStream(tar("0 foreign x"), "copy");
             assertRefused(toD, "is not a copy of a snapshot");
             target.importer(target.files, TransferHost.ROOT, "copy")
-                    .fromStream(new ByteArrayInputStream(toD), true);
+                    .fromStream(new ByteArrayInputStream(toD), true, false);
             aHugeSparseFileStaysSmall(small);
         }
     }
