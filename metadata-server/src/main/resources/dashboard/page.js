@@ -93,6 +93,7 @@ function showFigures(view) {
   const { packs, inodes, chunks, leases, deletedChunksWaiting } = view.cluster;
   $('counts').textContent = [plural(inodes, 'inode'), plural(chunks, 'chunk'), plural(leases, 'lease'),
     ...(deletedChunksWaiting ? [`${plural(deletedChunksWaiting, 'deleted chunk')} waiting`] : [])].join(', ');
+  $('backups').textContent = view.cluster.backups.summary;
   $('packs').hidden = packs.packs === 0;
   $('packs').textContent = `${bytes(Math.max(0, packs.savedBytes))} saved by ${plural(packs.packs, 'pack')}`;
   for (const kind of KINDS) {

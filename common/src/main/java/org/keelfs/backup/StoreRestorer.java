@@ -18,7 +18,14 @@ public interface StoreRestorer {
      * @param store the copy, which no process uses
      * @param survivor the data directory from which the copy was made; null: a backup
      * @param revoked names of the former servers
-     * @return the time up to which their certificates are revoked, milliseconds since 1970
+     * @param accept whether the server accepts an exact restore itself
      */
-    long restore(Path store, @Nullable Path survivor, Set<String> revoked) throws IOException;
+    Restored restore(Path store, @Nullable Path survivor, Set<String> revoked, boolean accept)
+            throws IOException;
+
+    /**
+     * @param revokedUntilMs the time up to which the former servers are revoked, since 1970
+     * @param inexact why the restore cannot be exact; empty: the nodes will tell
+     */
+    record Restored(long revokedUntilMs, String inexact) {}
 }

@@ -1,10 +1,12 @@
 package org.keelfs.base;
 
 import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs tasks one after another, without a thread of its own. The thread that hands over a task
@@ -17,6 +19,9 @@ public final class SerialExecutor implements Executor {
     private final Queue<Runnable> tasks = new ConcurrentLinkedQueue<>();
     private final AtomicLong left = new AtomicLong();
     private final Consumer<Throwable> onFailure;
+
+    /** Confined to the tasks. */
+    private @Nullable CompletableFuture<?> pausedUntil;
 
     /**
      * @param onFailure gets what a task threw; the next tasks still run
@@ -42,6 +47,11 @@ public final class SerialExecutor implements Executor {
         }
     }
 
+    /** Only a task may call this. No further task runs until the future completes, in any way. */
+    public void pauseUntil(CompletableFuture<?> end) {
+        pausedUntil = end;
+    }
+
     @Override
     public void execute(Runnable task) {
         tasks.add(task);
@@ -59,6 +69,11 @@ public final class SerialExecutor implements Executor {
                 }
             } catch (RuntimeException | Error e) {
                 onFailure.accept(e);
+            }
+            if (pausedUntil instanceof CompletableFuture<?> end) {
+                pausedUntil = null;
+                var _ = end.whenComplete((_, _) -> resume());
+                return;
             }
         } while (left.decrementAndGet() > 0);
     }

@@ -3,12 +3,16 @@ package org.keelfs.namespace;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
 import org.keelfs.model.ChunkId;
+import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.model.SectorRun;
 import org.keelfs.model.SessionId;
+import org.keelfs.schema.ChunkMapEntry;
 import org.keelfs.schema.ChunkRow;
 import org.keelfs.schema.Counter;
 import org.keelfs.schema.EntryRow;
@@ -307,6 +311,67 @@ public sealed interface RowRepair {
         public boolean apply(Tables tables) {
             tables.nodeSets().correctCount(nodeSet, difference);
             return true;
+        }
+    }
+
+    /** Lets the healer give all chunks of a volume its number of replicas. */
+    record Resize(int volume) implements RowRepair {
+        @Override
+        public boolean apply(Tables tables) {
+            VolumeRow row = tables.volume(volume);
+            if (row == null || tables.removedVolumes().get(volume) != null) {
+                return false;
+            }
+            tables.putVolume(row.resized());
+            return true;
+        }
+    }
+
+    /**
+     * Makes the position of a lost chunk a hole, in the live file and in all snapshots. Refused
+     * over a pack, which may be intact.
+     */
+    record Hole(int volume, ChunkPosition at, ChunkId chunk) implements RowRepair {
+        private static final int COUNTED_MAX = 1_024;
+
+        @Override
+        public boolean apply(Tables tables) {
+            if (!(tables.chunk(chunk) instanceof ChunkRow row)
+                    || row.pack() != 0
+                    || Restores.isPending(tables)) {
+                return false;
+            }
+            if (tables.mapEntryAt(at.inode(), at.index()) instanceof ChunkMapEntry entry
+                    && entry.chunk().equals(chunk)) {
+                Chunks.dropMapEntry(tables, at.inode(), entry);
+                if (tables.inode(at.inode()) instanceof InodeRow file) {
+                    InodeEdit edit = InodeEdit.of(file);
+                    Attributes old = file.attributes();
+                    edit.attributes =
+                            old.withSize(
+                                    old.size(),
+                                    Math.min(old.allocatedSectors(), sectorsMax(tables, file)));
+                    var _ = edit.put(tables);
+                }
+            }
+            tables.snapshots().dropSaved(volume, at, chunk);
+            return true;
+        }
+
+        /**
+         * The sectors of the lost chunk are not known. tar(1) would skip the data of a file with
+         * too few.
+         */
+        private static long sectorsMax(Tables tables, InodeRow file) {
+            long positions = tables.chunkMapFrom(file.id(), 0, COUNTED_MAX).size();
+            return positions == COUNTED_MAX
+                    ? Long.MAX_VALUE
+                    : positions * Chunks.chunkBytes(tables, file) / SectorRun.SECTOR_BYTES;
+        }
+
+        @Override
+        public List<InodeId> touched(Tables tables) {
+            return List.of(at.inode());
         }
     }
 }

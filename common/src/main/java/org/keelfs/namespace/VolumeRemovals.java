@@ -47,7 +47,9 @@ public final class VolumeRemovals {
     public static boolean step(Tables tables, int volume, int rowsMax) {
         RemovedVolumeTables removed = tables.removedVolumes();
         RemovedVolumeRow row = removed.get(volume);
-        if (row == null || (row.removedInodes() == 0 && isInUse(tables, volume))) {
+        if (row == null
+                || (row.removedInodes() == 0
+                        && (isHeld(tables, volume) || isInUse(tables, volume)))) {
             return row == null;
         }
         List<SnapshotRow> snapshots = tables.snapshots().of(volume);
@@ -63,6 +65,11 @@ public final class VolumeRemovals {
         }
         removed.put(new VolumeRemovals(tables, row, rowsMax).walk());
         return false;
+    }
+
+    /** Whether a backup holds the volume. Its removal waits until the hold is released. */
+    public static boolean isHeld(Tables tables, int volume) {
+        return tables.snapshots().of(volume).stream().anyMatch(SnapshotRow::isHeld);
     }
 
     /** The number of open sessions in a volume. */

@@ -1,22 +1,29 @@
 package org.keelfs.replica;
 
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
 import java.util.function.Function;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Futures;
 import org.keelfs.base.SealPermits;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SectorRun;
 import org.keelfs.model.SessionId;
+import org.keelfs.model.Timestamp;
 import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.CopySeal;
 import org.keelfs.register.Digest;
 import org.keelfs.register.Hint;
 import org.keelfs.register.OverwritingSeal;
+import org.keelfs.register.RegisterReply;
+import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.RescueSeal;
 import org.keelfs.register.RoundTimes;
 import org.keelfs.register.SealOutcome;
@@ -26,6 +33,7 @@ import org.keelfs.rpc.RpcClient;
 import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.proto.MetadataProto.MoveChunkRequest;
 import org.keelfs.wire.proto.MetadataProto.Replica;
+import org.keelfs.wire.proto.NodeProto.Run;
 
 /** The connections of a server to storage nodes, for copies and seals. Thread-safe. */
 public final class ReplicaClient implements AutoCloseable {
@@ -77,6 +85,9 @@ public final class ReplicaClient implements AutoCloseable {
     public Digest seal(MoveChunkRequest order, Runnable onProgress) throws InterruptedException {
         var chunk = new ChunkId(order.getChunk());
         ReplicaCalls calls = calls(order.getReplicasList());
+        if (order.getHolesCount() > 0) {
+            return punchHoles(order, calls);
+        }
         var grant =
                 new ChunkGrant(
                         chunk,
@@ -109,6 +120,43 @@ public final class ReplicaClient implements AutoCloseable {
             throw new FsException(Errno.EAGAIN, "the chunk is not sealed: " + why);
         }
         return opened.digest();
+    }
+
+    /** All replicas are sealed in the epoch, and no session has it. */
+    private static Digest punchHoles(MoveChunkRequest order, ReplicaCalls calls)
+            throws InterruptedException {
+        Set<Digest> digests = new HashSet<>();
+        for (Run hole : order.getHolesList()) {
+            var trim =
+                    new RegisterRequest.Write(
+                            new ChunkId(order.getChunk()),
+                            order.getEpoch(),
+                            new SectorRun(hole.getFirst(), hole.getCount()),
+                            new Timestamp(order.getEpoch(), 1, 0),
+                            null,
+                            false);
+            digests.clear();
+            for (NodeId node : nodes(order.getToList())) {
+                digests.add(stored(calls, node, trim));
+            }
+        }
+        FsException.require(digests.size() == 1, Errno.EAGAIN, "the replicas differ");
+        return digests.iterator().next();
+    }
+
+    private static Digest stored(ReplicaCalls calls, NodeId node, RegisterRequest write)
+            throws InterruptedException {
+        try {
+            PeerFrames.PeerAnswer answer = calls.send(node, write).get();
+            answer.release();
+            if (answer.reply() instanceof RegisterReply.Stored stored) {
+                return stored.digest();
+            }
+            throw new FsException(Errno.EAGAIN, calls.name(node) + " answers " + answer.reply());
+        } catch (ExecutionException e) {
+            throw new FsException(
+                    Errno.EAGAIN, calls.name(node) + ": " + Futures.cause(e).getMessage(), e);
+        }
     }
 
     private static List<NodeId> nodes(List<Integer> numbers) {

@@ -214,6 +214,8 @@ public record ClusterHealth(StatusReply status) {
         addMembers(all);
         addSpace(all);
         all.addAll(SnapshotReport.problems(status));
+        all.addAll(ReplicationReport.problems(status));
+        all.addAll(BackupReport.problems(status.getBackups()));
         for (MountStatus mount : status.getMountsList()) {
             if (mount.getSuspended()) {
                 continue; // Its last report is old.
@@ -249,7 +251,8 @@ public record ClusterHealth(StatusReply status) {
         if (status.getRestored()) {
             String text =
                     "the metadata server runs on an older copy of its database, and neither deletes"
-                            + " nor heals: start all nodes, then run keelfs fsck --repair";
+                            + " nor heals: "
+                            + BackupReport.nextStep(status.getBackups());
             all.add(new Concern("restored", text, Duration.ZERO));
         }
         if (status.getMissingChunks() > 0) {

@@ -33,6 +33,8 @@ public record ClusterReport(
         List<Missing> missing,
         PackReport packs,
         SnapshotReport snapshots,
+        BackupReport backups,
+        List<ReplicationReport> replication,
         long sharedHostChunks,
         long sharedRackChunks,
         Healing healing,
@@ -140,6 +142,8 @@ public record ClusterReport(
                         .toList(),
                 PackReport.of(status),
                 SnapshotReport.of(status),
+                BackupReport.of(status),
+                ReplicationReport.of(status),
                 status.getSharedHostChunks(),
                 status.getSharedRackChunks(),
                 new Healing(

@@ -55,7 +55,7 @@ public interface RpcAuthority {
                         case REGISTER_NODE, HEARTBEAT, CHUNK_REPORT, LOCATE_NODE ->
                                 role == Role.NODE;
                         case AUDIT_READ, AUDIT_VERIFY -> role == Role.ADMIN;
-                        case VOLUME_PASSWD -> role == Role.ADMIN;
+                        case VOLUME_PASSWD, VOLUME_SET, BACKUP_HOLD -> role == Role.ADMIN;
                         case VOLUME_REMOVE -> role == Role.ADMIN || role == Role.PERSON;
                         case DIFF, WATCH -> role == Role.ADMIN || role.opensSessions();
                         case OPEN_PACK, BEGIN_PACK, COMMIT_PACK -> role.opensSessions();

@@ -14,6 +14,8 @@ import org.keelfs.wire.proto.AuditProto.AuditReadReply;
 import org.keelfs.wire.proto.AuditProto.AuditReadRequest;
 import org.keelfs.wire.proto.AuditProto.AuditVerifyReply;
 import org.keelfs.wire.proto.AuditProto.AuditVerifyRequest;
+import org.keelfs.wire.proto.BackupProto.BackupHoldReply;
+import org.keelfs.wire.proto.BackupProto.BackupHoldRequest;
 import org.keelfs.wire.proto.ChangeProto.DiffReply;
 import org.keelfs.wire.proto.ChangeProto.DiffRequest;
 import org.keelfs.wire.proto.ChangeProto.WatchReply;
@@ -157,6 +159,7 @@ import org.keelfs.wire.proto.SnapshotProto.YieldRequest;
 import org.keelfs.wire.proto.VolumesProto.VolumeChangeReply;
 import org.keelfs.wire.proto.VolumesProto.VolumePasswdRequest;
 import org.keelfs.wire.proto.VolumesProto.VolumeRemoveRequest;
+import org.keelfs.wire.proto.VolumesProto.VolumeSetRequest;
 
 /**
  * All calls with the types of their messages. {@link RpcAuthority} says which role may make each
@@ -383,6 +386,14 @@ public final class Rpcs {
     public static final Rpc<BackupRequest, BackupReply> BACKUP =
             add(RpcMethod.BACKUP, BackupRequest.class, BackupReply.class, WAITS_FOR_NODES);
 
+    /** Admin to metadata server. */
+    public static final Rpc<BackupHoldRequest, BackupHoldReply> BACKUP_HOLD =
+            add(
+                    RpcMethod.BACKUP_HOLD,
+                    BackupHoldRequest.class,
+                    BackupHoldReply.class,
+                    WAITS_FOR_NODES);
+
     /** A command with the certificate of a metadata server, to the leader. */
     public static final Rpc<SetBackupKeyRequest, SetBackupKeyReply> SET_BACKUP_KEY =
             add(
@@ -544,6 +555,14 @@ public final class Rpcs {
             add(
                     RpcMethod.VOLUME_REMOVE,
                     VolumeRemoveRequest.class,
+                    VolumeChangeReply.class,
+                    WAITS_FOR_NODES);
+
+    /** Admin to metadata server. */
+    public static final Rpc<VolumeSetRequest, VolumeChangeReply> VOLUME_SET =
+            add(
+                    RpcMethod.VOLUME_SET,
+                    VolumeSetRequest.class,
                     VolumeChangeReply.class,
                     WAITS_FOR_NODES);
 

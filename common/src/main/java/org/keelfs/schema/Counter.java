@@ -51,5 +51,7 @@ public enum Counter {
      * The epoch of the newest suspension, while any session is suspended; else 0 ({@link
      * org.keelfs.namespace.Suspensions}).
      */
-    SUSPENDED_AT
+    SUSPENDED_AT,
+    /** The hidden ones among {@link #SNAPSHOTS}. */
+    HIDDEN_SNAPSHOTS
 }

@@ -27,6 +27,26 @@ public interface SnapshotTables {
     /** Takes the name and the files of a snapshot away. {@link #deleteStep} frees its rows. */
     void beginDeletion(SnapshotRow row, long nowMs);
 
+    /** The same, but a snapshot that a held backup has is only hidden. */
+    void hideOrDelete(SnapshotRow row, long nowMs);
+
+    /** Whether the live rows of the volume are still those of this snapshot. */
+    boolean isUnchanged(SnapshotRow row);
+
+    /**
+     * The bytes of files in the layer of a snapshot. Each saved chunk counts in full, up to the
+     * space of its file. Nodes may share most of its sectors.
+     */
+    long heldBytes(SnapshotRow row);
+
+    /** Makes a position a hole in all layers that have saved this chunk there. */
+    void dropSaved(int volume, ChunkPosition at, ChunkId chunk);
+
+    /** The encoded {@code BackupState}. Empty before the first backup. */
+    byte[] backups();
+
+    void putBackups(byte[] state);
+
     /**
      * Continues the deletion of a snapshot. Its row goes last.
      *

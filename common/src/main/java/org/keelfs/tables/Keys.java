@@ -47,6 +47,7 @@ final class Keys {
 
     static final byte SNAPSHOT = 80;
     static final byte LAYERS = 81;
+    static final byte BACKUPS = 82;
     static final byte SCHEDULE = 85;
 
     private Keys() {}

@@ -8,10 +8,11 @@ import org.keelfs.schema.SnapshotRow;
 /**
  * The numbers of a volume's snapshots in one row. Each change of a saved row reads it, so it needs
  * no parser: last number:4, time of the last change:8, and 4 bytes for each snapshot, ascending.
- * The number of a snapshot that is being deleted is negated.
+ * The number of a snapshot that is being deleted is negated. That of a hidden one has a flag.
  */
 record LayerList(int volume, byte[] value) {
     private static final int HEADER_BYTES = 12;
+    private static final int HIDDEN = 1 << 30;
 
     static LayerList of(KeySpace keys, int volume) {
         byte[] value = keys.get(Family.CLUSTER, Keys.of(Keys.LAYERS, volume));
@@ -28,7 +29,12 @@ record LayerList(int volume, byte[] value) {
                 ByteBuffer.allocate(HEADER_BYTES + Integer.BYTES * rows.size())
                         .putInt(lastNumber)
                         .putLong(changedMs);
-        rows.forEach(row -> value.putInt(row.deleting() ? -row.number() : row.number()));
+        rows.forEach(
+                row ->
+                        value.putInt(
+                                row.deleting()
+                                        ? -row.number()
+                                        : row.number() | (row.isHidden() ? HIDDEN : 0)));
         return value.array();
     }
 
@@ -46,11 +52,21 @@ record LayerList(int volume, byte[] value) {
     int livingUpTo(int number) {
         for (int at = value.length - Integer.BYTES; at >= HEADER_BYTES; at -= Integer.BYTES) {
             int each = Keys.intAt(value, at);
-            if (each > 0 && each <= number) {
-                return each;
+            if (each > 0 && (each & ~HIDDEN) <= number) {
+                return each & ~HIDDEN;
             }
         }
         return 0;
+    }
+
+    /** Whether this snapshot is neither hidden nor being deleted. */
+    boolean isVisible(int number) {
+        for (int at = value.length - Integer.BYTES; at >= HEADER_BYTES; at -= Integer.BYTES) {
+            if (Keys.intAt(value, at) == number) {
+                return true;
+            }
+        }
+        return false;
     }
 
     /** Whether this is the list of these rows. */
@@ -63,6 +79,6 @@ record LayerList(int volume, byte[] value) {
     int top() {
         return value.length == HEADER_BYTES
                 ? 0
-                : Math.abs(Keys.intAt(value, value.length - Integer.BYTES));
+                : Math.abs(Keys.intAt(value, value.length - Integer.BYTES)) & ~HIDDEN;
     }
 }

@@ -8,12 +8,13 @@ import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.schema.EntryRow;
+import org.keelfs.schema.SnapshotRow;
 import org.keelfs.tables.PastRows.RowKey;
 import org.keelfs.tables.proto.Rows;
 
 /**
  * Reads the rows of old inodes, and makes up those of {@code .snapshots}. All inode numbers in keys
- * and values include the snapshot. A snapshot that is being deleted has no rows.
+ * and values include the snapshot. A snapshot that is hidden or being deleted has no rows.
  */
 record OldRows(KeySpace keys, PastRows past) {
     /** The position of {@code .snapshots} in the root, for paths. Listings begin behind it. */
@@ -96,8 +97,7 @@ record OldRows(KeySpace keys, PastRows past) {
                 id.isSnapshotDirectory()
                         ? inode.getParent() == id.live().value()
                         : inode.getLinkCount() > 0
-                                && LayerList.of(keys, inode.getVolume()).livingUpTo(id.snapshot())
-                                        == id.snapshot();
+                                && LayerList.of(keys, inode.getVolume()).isVisible(id.snapshot());
         return exists ? inode : null;
     }
 
@@ -137,7 +137,7 @@ record OldRows(KeySpace keys, PastRows past) {
 
     private List<EntryRow> entries(InodeId directory, Rows.Inode root) {
         return StoredSnapshots.rowsOf(keys, root.getVolume()).stream()
-                .filter(row -> !row.deleting())
+                .filter(SnapshotRow::isVisible)
                 .map(
                         row ->
                                 new EntryRow(

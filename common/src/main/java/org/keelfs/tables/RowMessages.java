@@ -362,6 +362,8 @@ final class RowMessages {
                 .setReplicas(row.replicas())
                 .setKeyring(ByteString.copyFrom(row.keyring()))
                 .setRoot(row.root().value())
+                .setResizing(row.resizing())
+                .setReplicasChosen(row.replicasChosen())
                 .build()
                 .toByteArray();
     }
@@ -375,7 +377,9 @@ final class RowMessages {
                 in.getReplicas(),
                 in.getKeyring().toByteArray(),
                 new InodeId(in.getRoot()),
-                in.hasOwner() ? owner(in.getOwner()) : null);
+                in.hasOwner() ? owner(in.getOwner()) : null,
+                in.getResizing(),
+                in.getReplicasChosen());
     }
 
     private static VolumeOwner owner(Rows.Owner in) {

@@ -8,9 +8,11 @@ import java.util.Objects;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
+import org.keelfs.model.Attributes;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.SectorRun;
 import org.keelfs.namespace.Chunks;
 import org.keelfs.schema.ChunkMapEntry;
 import org.keelfs.schema.Counter;
@@ -18,6 +20,7 @@ import org.keelfs.schema.ScheduleRow;
 import org.keelfs.schema.SnapshotRow;
 import org.keelfs.schema.SnapshotTables;
 import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeRow;
 import org.keelfs.tables.PastRows.RowKey;
 import org.keelfs.tables.PastRows.RowVersion;
 import org.keelfs.tables.proto.Rows;
@@ -67,7 +70,8 @@ final class StoredSnapshots implements SnapshotTables {
                                     in.getCreatedMs(),
                                     in.getDeleting(),
                                     in.getScheduled(),
-                                    in.getCall().toByteArray()));
+                                    in.getCall().toByteArray(),
+                                    in.getHoldsList()));
                 });
         return rows;
     }
@@ -103,7 +107,11 @@ final class StoredSnapshots implements SnapshotTables {
                         .setName(row.name())
                         .setCreatedMs(row.createdMs())
                         .setScheduled(row.scheduled())
-                        .setCall(ByteString.copyFrom(row.call())));
+                        .setCall(ByteString.copyFrom(row.call()))
+                        .addAllHolds(row.holds()));
+        if (row.isHidden()) {
+            tables.addTo(Counter.HIDDEN_SNAPSHOTS, 1);
+        }
         tables.addTo(Counter.SNAPSHOTS, 1);
         onChanged(row.volume(), row.createdMs());
     }
@@ -139,6 +147,97 @@ final class StoredSnapshots implements SnapshotTables {
         }
     }
 
+    @Override
+    public void hideOrDelete(SnapshotRow row, long nowMs) {
+        List<Long> holds =
+                of(row.volume()).stream()
+                        .filter(later -> later.number() > row.number() && later.isHeld())
+                        .flatMap(later -> later.holds().stream())
+                        .distinct()
+                        .toList();
+        if (holds.isEmpty()) {
+            beginDeletion(row, nowMs);
+        } else if (row.isVisible()
+                && stored(row.volume(), row.number()) instanceof Rows.Snapshot value) {
+            put(row.volume(), row.number(), value.toBuilder().addAllHolds(holds));
+            tables.addTo(Counter.HIDDEN_SNAPSHOTS, 1);
+            onChanged(row.volume(), nowMs);
+        }
+    }
+
+    @Override
+    public boolean isUnchanged(SnapshotRow row) {
+        List<RowKey> saved = new ArrayList<>();
+        for (SnapshotRow layer : of(row.volume())) {
+            if (layer.number() >= row.number()) {
+                past.forEachInLayer(
+                        row.volume(), layer.number(), new byte[0], key -> !saved.add(key));
+            }
+        }
+        return saved.isEmpty();
+    }
+
+    @Override
+    public long heldBytes(SnapshotRow row) {
+        int chunkBytes =
+                tables.volume(row.volume()) instanceof VolumeRow volume ? volume.chunkBytes() : 0;
+        var held =
+                new Object() {
+                    long bytes;
+                    long leftOfFile;
+                    @Nullable InodeId file;
+                };
+        forEachSavedChunk(
+                row,
+                (file, _) -> {
+                    if (!file.equals(held.file)) {
+                        held.file = file;
+                        held.leftOfFile = spaceOf(file, row.number());
+                    }
+                    long bytes = Math.min(held.leftOfFile, chunkBytes);
+                    held.bytes += bytes;
+                    held.leftOfFile -= bytes;
+                });
+        return held.bytes;
+    }
+
+    private long spaceOf(InodeId file, int snapshot) {
+        if (!(past.get(RowKey.ofInode(file), snapshot) instanceof byte[] value)) {
+            return 0;
+        }
+        Attributes then = RowMessages.inode(file, value).attributes();
+        return Math.max(
+                0,
+                then.isSharedDevice()
+                        ? then.size()
+                        : then.allocatedSectors() * SectorRun.SECTOR_BYTES);
+    }
+
+    @Override
+    public void dropSaved(int volume, ChunkPosition at, ChunkId chunk) {
+        var row = new RowKey(Family.MAP, Keys.ofChunkAt(at.inode().value(), at.index()));
+        List<RowVersion> versions = new ArrayList<>();
+        past.forEachFrom(row, 0, versions::add);
+        for (RowVersion version : versions) {
+            if (version.value() instanceof byte[] value
+                    && RowMessages.mapEntry(0, value).chunk().equals(chunk)) {
+                past.put(volume, row, new RowVersion(version.layer(), null));
+                Chunks.release(tables, chunk);
+            }
+        }
+    }
+
+    @Override
+    public byte[] backups() {
+        return Objects.requireNonNullElse(
+                keys.get(Family.CLUSTER, new byte[] {Keys.BACKUPS}), new byte[0]);
+    }
+
+    @Override
+    public void putBackups(byte[] state) {
+        keys.put(Family.CLUSTER, new byte[] {Keys.BACKUPS}, state);
+    }
+
     /**
      * A layer in deletion gets no new rows. So the cursor passes none, and spares the steps over
      * deleted keys.
@@ -170,6 +269,9 @@ final class StoredSnapshots implements SnapshotTables {
         }
         keys.delete(Family.CLUSTER, keyOf(volume, number));
         tables.addTo(Counter.SNAPSHOTS, -1);
+        if (value.getHoldsCount() > 0) {
+            tables.addTo(Counter.HIDDEN_SNAPSHOTS, -1);
+        }
         LayerList.put(keys, volume, layers.lastNumber(), layers.changedMs(), of(volume));
         return true;
     }

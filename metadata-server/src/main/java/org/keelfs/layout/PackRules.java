@@ -19,6 +19,7 @@ import org.keelfs.schema.Counter;
 import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.PackedChunkRow;
 import org.keelfs.schema.PersonRow;
+import org.keelfs.schema.SnapshotRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeOwner;
 import org.keelfs.schema.VolumeRow;
@@ -78,7 +79,7 @@ public class PackRules {
             FsException.require(
                     !rights.isLimited()
                             || (!row.isFrozen()
-                                    && (!tables.snapshots().shares(at.inode(), at.index())
+                                    && (!isInSnapshot(tables, file.volume(), at, chunk)
                                             || ownsVolume(tables, rights, file))),
                     Errno.EPERM,
                     "only the role root packs a chunk of a clone or a snapshot");
@@ -119,7 +120,14 @@ public class PackRules {
         } else {
             tables.packs().putPack(draft.pack().withHashes(hashes));
         }
-        if (chunk != null) {
+        // A backup keeps the replicas, because a restore must not show what a limited packer has
+        // made up.
+        boolean staysHeld =
+                chunk != null
+                        && draft.rights().isLimited()
+                        && tables.snapshots().shares(at.inode(), at.index())
+                        && !isInSnapshot(tables, draft.pack().volume(), at, chunk);
+        if (chunk != null && !staysHeld) {
             Packs.replace(
                     tables,
                     Objects.requireNonNull(tables.chunk(chunk)),
@@ -132,6 +140,10 @@ public class PackRules {
                 tables,
                 new PackedChunkRow(
                         new ChunkId(tables.draw(Counter.CHUNK)), pack, 1, at.inode(), at.index()));
+        if (chunk != null) {
+            Chunks.release(tables, chunk);
+            return;
+        }
         ChunkChange.raiseTrimBound(
                 tables, Objects.requireNonNull(tables.inode(at.inode())), at.index());
     }
@@ -142,5 +154,19 @@ public class PackRules {
                 !pending,
                 Errno.EBUSY,
                 "the metadata is restored: run `keelfs fsck --repair` first");
+    }
+
+    /** Holds of backups do not count: they have nearly all cold files. */
+    private static boolean isInSnapshot(
+            Tables tables, int volume, ChunkPosition at, ChunkId chunk) {
+        return tables.snapshots().shares(at.inode(), at.index())
+                && tables.snapshots().of(volume).reversed().stream()
+                        .filter(SnapshotRow::isVisible)
+                        .anyMatch(
+                                row ->
+                                        chunk.equals(
+                                                tables.chunkAt(
+                                                        at.inode().inSnapshot(row.number()),
+                                                        at.index())));
     }
 }

@@ -3,13 +3,17 @@ package org.keelfs.metadata;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import org.keelfs.backup.BackupFile;
 import org.keelfs.base.FileTrees;
+import org.keelfs.base.SerialExecutor;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.metadata.log.MetadataGroup;
-import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.restore.BackupHolds;
 import org.keelfs.metadata.restore.BackupService;
+import org.keelfs.metadata.restore.Checkpoints;
 import org.keelfs.metadata.store.SortedFiles;
 import org.keelfs.rpc.MemberList;
 import org.keelfs.security.pki.CertificateAuthority;
@@ -28,17 +32,25 @@ final class BackupParts {
     }
 
     /** The service of one term. */
-    static BackupService service(MetadataConfig config, MetadataLog log, MetadataGroup group) {
+    static BackupService service(
+            MetadataConfig config,
+            ServiceContext context,
+            MetadataGroup group,
+            BackupHolds holds,
+            SerialExecutor serial) {
+        ExecutorService threads =
+                Executors.newThreadPerTaskExecutor(
+                        Thread.ofPlatform().daemon().name("metadata-backup").factory());
         return new BackupService(
-                log,
+                context.log(),
                 checkpoints(config),
+                new Checkpoints(context, holds, serial::pauseUntil, threads),
                 directory -> {
                     // No restore takes a damaged database, and its backups push out the good ones.
                     SortedFiles.verify(directory.resolve(BackupFile.STORE));
                     addFiles(directory, config, group);
                 },
-                Executors.newThreadPerTaskExecutor(
-                        Thread.ofPlatform().daemon().name("metadata-backup").factory()));
+                threads);
     }
 
     private static void addFiles(Path directory, MetadataConfig config, MetadataGroup group)

@@ -8,6 +8,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.backup.StoreRestorer;
 import org.keelfs.metadata.raft.RaftSalvage;
+import org.keelfs.metadata.restore.Holds;
 import org.keelfs.metadata.restore.RestoreTransaction;
 import org.keelfs.metadata.store.RocksStore;
 import org.keelfs.metadata.store.StoreBudget;
@@ -17,7 +18,8 @@ import org.keelfs.security.capability.CapabilityKeys;
 /** The server's part of {@code keelfs metadata restore}. */
 public final class DatabaseRestorer implements StoreRestorer {
     @Override
-    public long restore(Path directory, @Nullable Path survivor, Set<String> revoked)
+    public Restored restore(
+            Path directory, @Nullable Path survivor, Set<String> revoked, boolean accept)
             throws IOException {
         if (!RocksStore.exists(directory)) {
             throw new IOException("it has no database");
@@ -34,10 +36,11 @@ public final class DatabaseRestorer implements StoreRestorer {
             var next = ByteString.copyFrom(CapabilityKeys.renewed(secret, new SecureRandom()));
             long untilMs =
                     store.change(
-                            new RestoreTransaction(revoked, next, System.currentTimeMillis())
+                            new RestoreTransaction(
+                                            revoked, next, System.currentTimeMillis(), accept)
                                     ::apply);
             store.sync();
-            return untilMs;
+            return new Restored(untilMs, Holds.inexact(store.read(Holds::state)));
         }
     }
 }

@@ -122,6 +122,20 @@ public record MetadataConfig(
                         min = 1,
                         max = 65_536)
                 int healRateMibPerSecond,
+        @Setting(
+                        doc =
+                                "Number of the newest backups that hold their chunks, and so restore exactly; 0: none",
+                        value = "2",
+                        min = 0,
+                        max = 14)
+                int backupHolds,
+        @Setting(
+                        doc =
+                                "Age of the last backup at which an alert comes, once a timer has made one; 0s: never",
+                        value = "30h",
+                        min = 0,
+                        max = 24 * 86_400_000)
+                int backupAlertAfterMs,
         @Setting(doc = "Lifetime of a capability", value = "10m", min = 1_000, max = 86_400_000)
                 int capabilityMs,
         @Setting(

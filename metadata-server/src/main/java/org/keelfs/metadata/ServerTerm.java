@@ -26,6 +26,7 @@ import org.keelfs.metadata.log.MetadataGroup;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.ChunkSealer;
+import org.keelfs.metadata.restore.BackupHolds;
 import org.keelfs.metadata.restore.LogMarks;
 import org.keelfs.metadata.service.ServerDisk;
 import org.keelfs.metadata.session.Sessions;
@@ -228,7 +229,8 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
                         TimeUnit.MILLISECONDS.toNanos(config.heartbeatMs()),
                         config.capabilityMs(),
                         config.healAfterMs(),
-                        (long) config.healRateMibPerSecond() << 20);
+                        (long) config.healRateMibPerSecond() << 20,
+                        new BackupHolds.Policy(config.backupHolds(), config.backupAlertAfterMs()));
         // A long scan would keep the carrier of a virtual thread from seals and logins.
         ExecutorService readers =
                 Executors.newCachedThreadPool(
@@ -254,7 +256,8 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         incarnation = services.incarnation();
         opened(authority.lead(credentials.issued(), services::hasHeardMostNodes, audit));
         services.addFsck(this::readerThread);
-        services.add(opened(BackupParts.service(config, log, group))::addTo);
+        var backups = opened(BackupParts.service(config, context, group, services.holds(), serial));
+        services.add(backups::addTo, backups::tick);
         RpcMetrics.register(transport.statistics(), meters);
         services.register(meters);
         startTicks(services);

@@ -50,6 +50,8 @@ import org.keelfs.metadata.pack.Packing;
 import org.keelfs.metadata.people.PeopleService;
 import org.keelfs.metadata.quota.QuotaLists;
 import org.keelfs.metadata.quota.QuotaService;
+import org.keelfs.metadata.restore.BackupHolds;
+import org.keelfs.metadata.restore.HeldSpace;
 import org.keelfs.metadata.restore.LogMarks;
 import org.keelfs.metadata.service.MetadataService;
 import org.keelfs.metadata.service.MountService;
@@ -70,6 +72,7 @@ import org.keelfs.metadata.snapshot.SnapshotService;
 import org.keelfs.metadata.transaction.PutNodeTransaction;
 import org.keelfs.metadata.transaction.RaiseFormatTransaction;
 import org.keelfs.metadata.transaction.ReserveEpochsTransaction;
+import org.keelfs.metadata.volume.ReplicaCountService;
 import org.keelfs.metadata.volume.VolumeService;
 import org.keelfs.metrics.Meters;
 import org.keelfs.metrics.Metric;
@@ -114,7 +117,8 @@ public final class TermServices {
             long heartbeatNs,
             long capabilityMs,
             long healAfterMs,
-            long healingRate) {}
+            long healingRate,
+            BackupHolds.Policy backups) {}
 
     /**
      * The surroundings of a term.
@@ -163,6 +167,7 @@ public final class TermServices {
     private final Garbage garbage;
     private final SubmitService submits;
     private final LogMarks marks;
+    private final BackupHolds holds;
     private final RpcHandler handler;
 
     /** Starts from the tables alone. Waits for some commits. */
@@ -207,7 +212,9 @@ public final class TermServices {
         addFormatSwitch(around.group());
         marks = marks(settings, credentials, addUsers(settings, around.group(), credentials));
 
-        var status = new ClusterStatus(log, clock, nodes, table, census, healer, sessions, disk);
+        holds = addSnapshots(layouts, fencer, audit, around, settings.backups());
+        var status =
+                new ClusterStatus(context, nodes, table, census, healer, sessions, disk, holds);
         var waits = new Blockers(table, lockTable, neighbours, sessions, clock);
         long rate = settings.healingRate();
         var admin =
@@ -228,9 +235,8 @@ public final class TermServices {
         add(new QuotaLists(log, around.readers())::addTo);
         add(new PackService(gate, opens, packing)::addTo, packing::tick);
         add(new AuditService(log, audit, around.readers())::addTo, audit::tick);
-        var volumes = new VolumeService(context, sessions, leases);
-        add(volumes::addTo, volumes::tick);
-        addSnapshots(layouts, fencer, audit, around.readers());
+        addVolumes(around.readers());
+
         NodeArrival arrival = addNodes(census, missedWrites);
         handler = new MetadataService(executor, routes, leases, marks, arrival, sessions);
     }
@@ -273,7 +279,13 @@ public final class TermServices {
         return people;
     }
 
-    private void addSnapshots(Layouts layouts, Fencer fencer, AuditLog audit, Executor readers) {
+    private BackupHolds addSnapshots(
+            Layouts layouts,
+            Fencer fencer,
+            AuditLog audit,
+            Environment around,
+            BackupHolds.Policy policy) {
+        Executor readers = around.readers();
         var maker = new SnapshotMaker(context, sessions, table, layouts, epochs, fencer);
         var deletions = new SnapshotDeletions(context, maker);
         var scheduler =
@@ -283,6 +295,18 @@ public final class TermServices {
                 deletions::tick,
                 scheduler::tick);
         add(new ChangeService(log, submits.watches(), readers)::addTo, submits.watches()::tick);
+        var space = new HeldSpace(context, nodes, around.disk()::isFull, readers);
+        var backups = new BackupHolds(context, policy, maker, deletions, marks, epochs, space);
+        add(backups::addTo, backups::tick);
+        return backups;
+    }
+
+    private void addVolumes(Executor readers) {
+        var volumes = new VolumeService(context, sessions, leases);
+        add(volumes::addTo, volumes::tick);
+        add(
+                new ReplicaCountService(context, nodes, marks)::addTo,
+                () -> healer.resizes().tick(readers));
     }
 
     private NodeArrival addNodes(ReplicaCensus census, MissedWriteTracker missedWrites) {
@@ -426,5 +450,10 @@ public final class TermServices {
     /** The driver of {@link #table}. */
     public LeaseDriver leases() {
         return leases;
+    }
+
+    /** The holds of backups. */
+    public BackupHolds holds() {
+        return holds;
     }
 }

@@ -211,4 +211,15 @@ final class PackRulesTest {
         tables.putChunk(chunk);
         rules.commit(tables, draft(alice, AT, CHUNK, PACK), HASHES);
     }
+
+    @Test
+    void aBackupKeepsTheReplicasThatALimitedWriterPacks() {
+        tables.snapshots()
+                .add(new SnapshotRow(1, 1, "", 0, false, false, new byte[0], List.of(7L)));
+        assertNull(tables.inode(FILE.inSnapshot(1)));
+        rules.commit(tables, draft(WRITER, AT, CHUNK, PACK), HASHES);
+        assertEquals(PACK, Packs.at(tables, FILE, 0));
+        assertEquals(1, Objects.requireNonNull(tables.chunk(CHUNK)).references());
+        assertEquals(List.of(), garbage());
+    }
 }

@@ -223,7 +223,11 @@ final class MetadataLink implements AutoCloseable {
         dropping = false;
         var dropped = drops.dropped();
         var request =
-                reports.heartbeat().setNode(node).addAllDropped(dropped).setRevokedMs(revokedMs);
+                reports.heartbeat()
+                        .setNode(node)
+                        .addAllDropped(dropped)
+                        .setRevokedMs(revokedMs)
+                        .setStoredHolds(kept.storedHolds());
         var reply = server.callAndWait(Rpcs.HEARTBEAT, request.build(), CALL_TIMEOUT_MS);
         if (!reply.getRefused().isEmpty()) {
             end(Errno.EBUSY, reply.getRefused());

@@ -3,6 +3,7 @@ package org.keelfs.node;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -11,6 +12,7 @@ import java.util.concurrent.TimeUnit;
 import org.keelfs.base.AtomicFile;
 import org.keelfs.base.StallWatch;
 import org.keelfs.base.ThrottledLog;
+import org.keelfs.wire.proto.BackupProto.HoldList;
 import org.keelfs.wire.proto.MetadataProto.LogMark;
 import org.keelfs.wire.proto.MetadataProto.RegisterNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.Revocation;
@@ -60,6 +62,11 @@ final class ServerState {
         return revocations.getRevocationsList();
     }
 
+    /** The holds of backups in the durable mark. */
+    HoldList storedHolds() {
+        return mark.getHolds();
+    }
+
     /** Adds both to a registration. */
     RegisterNodeRequest.Builder show(RegisterNodeRequest.Builder request) {
         if (!mark.getMac().isEmpty()) {
@@ -98,11 +105,30 @@ final class ServerState {
     /** A failure does not end the heartbeat: a full disk needs its orders to drop chunks. */
     private boolean writeNow(Path file, MessageLite content) {
         try (var _ = disk.begin()) {
-            AtomicFile.write(file, content.toByteArray(), "rw-------");
+            replace(file, content.toByteArray());
             return true;
         } catch (IOException e) {
             limited.say(file, "%s is not written yet: %s".formatted(file, e.getMessage()));
             return false;
+        }
+    }
+
+    /**
+     * Backups free their space only after a new mark. So a full disk takes it in the place of the
+     * old one. A torn mark counts as none.
+     */
+    private void replace(Path file, byte[] bytes) throws IOException {
+        try {
+            AtomicFile.write(file, bytes, "rw-------");
+        } catch (IOException e) {
+            if (!file.equals(markFile) || !Files.exists(file)) {
+                throw e;
+            }
+            try (var old = new RandomAccessFile(file.toFile(), "rws")) {
+                old.write(bytes);
+                old.setLength(bytes.length);
+                old.getFD().sync();
+            }
         }
     }
 }

@@ -57,6 +57,14 @@ public final class FsckCommand implements Callable<Integer> {
     boolean fromOneReplica;
 
     @Option(
+            names = "--punch-holes",
+            description = {
+                "Give up the ranges that no replica can read. They read as zeros from then on, also in snapshots.",
+                "Only with --repair."
+            })
+    boolean punchHoles;
+
+    @Option(
             names = "--deep",
             description = {
                 "Also read each replica and each fragment, verify their checksums, and compare their bytes.",
@@ -82,15 +90,18 @@ public final class FsckCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
-        if (fromOneReplica && !repair && spec != null) {
+        if ((fromOneReplica || punchHoles) && !repair && spec != null) {
             throw new ParameterException(
-                    spec.commandLine(), "--from-one-replica needs --repair as well");
+                    spec.commandLine(),
+                    (punchHoles ? "--punch-holes" : "--from-one-replica")
+                            + " needs --repair as well");
         }
         var request =
                 FsckRequest.newBuilder()
                         .setRepair(repair)
                         .setFromOneReplica(fromOneReplica)
-                        .setDeep(deep);
+                        .setDeep(deep)
+                        .setPunchHoles(punchHoles);
         int found = 0;
         var findings = new ArrayList<FindingLine>();
         var line = new TerminalLine();

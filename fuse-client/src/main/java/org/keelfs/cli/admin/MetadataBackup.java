@@ -3,6 +3,7 @@ package org.keelfs.cli.admin;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
@@ -18,6 +19,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.backup.BackupFile;
 import org.keelfs.base.FileTrees;
+import org.keelfs.base.Printable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
@@ -25,8 +27,10 @@ import org.keelfs.cli.output.TerminalLine;
 import org.keelfs.cli.session.AdminConnection;
 import org.keelfs.cli.session.AdminOptions;
 import org.keelfs.report.Units;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.TlsIdentity;
+import org.keelfs.wire.proto.BackupProto.BackupHoldRequest;
 import org.keelfs.wire.proto.MetadataProto.BackupReply;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -39,7 +43,8 @@ import picocli.CommandLine.Parameters;
         description = {
             "Writes a consistent, compressed copy of all metadata, while the cluster runs.",
             "The file is encrypted under the backup key: it has the key of the cluster's authority.",
-            "It has neither the content of files nor the passwords of volumes."
+            "It has neither the content of files nor the passwords of volumes.",
+            "The cluster holds the chunks of the newest backups, so these restore exactly."
         })
 final class MetadataBackup implements Callable<Integer> {
     /** A failover ends a backup, and the next leader makes a new one. */
@@ -64,6 +69,7 @@ final class MetadataBackup implements Callable<Integer> {
     boolean verifies;
 
     @Parameters(
+            arity = "0..1",
             paramLabel = "FILE|DIRECTORY",
             description = "A new file. In a directory, the file gets a name with the time.")
     Path target = Path.of("");
@@ -74,14 +80,76 @@ final class MetadataBackup implements Callable<Integer> {
             description = "Then deletes all but the last N backups of this cluster in DIRECTORY.")
     @Nullable Integer keep;
 
+    @Option(
+            names = "--nightly",
+            description =
+                    "For timers: the backups of all hosts within two hours have one state, and a failed or missing one gives an alert.")
+    boolean nightly;
+
+    @Option(
+            names = "--release",
+            description =
+                    "Writes nothing: frees the space that backups hold. They do not restore exactly any more.")
+    boolean releases;
+
     @Option(names = "--json", description = "Print one JSON object.")
     boolean json;
 
-    /** The result, for programs. */
-    record Written(String file, long bytes, boolean encrypted) {}
+    /**
+     * The result, for programs.
+     *
+     * @param exact whether the cluster holds its chunks; null after --verify
+     */
+    record Written(String file, long bytes, boolean encrypted, @Nullable Boolean exact) {}
 
     @Override
     public Integer call() throws Exception {
+        boolean hasTarget = !target.toString().isEmpty();
+        if (releases ? hasTarget || verifies || nightly || keep != null : !hasTarget) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    releases
+                            ? "--release takes no file, and no option of a backup"
+                            : "name a new file, or a directory");
+        }
+        if (releases) {
+            try (var server = admin.connect()) {
+                var _ =
+                        server.call(
+                                Rpcs.BACKUP_HOLD,
+                                BackupHoldRequest.newBuilder().setRelease(true).build());
+            }
+            System.err.println(
+                    "no backup restores exactly now, and their space comes back: make a new backup");
+            return ExitCode.OK;
+        }
+        try {
+            return verifyOrWrite();
+        } catch (Exception e) {
+            if (nightly && !verifies) {
+                tellFailure(e);
+            }
+            throw e;
+        }
+    }
+
+    /** A server that does not hear this reports the backup as overdue. */
+    private void tellFailure(Exception failure) {
+        String why =
+                failure instanceof FileSystemException ? failure.toString() : failure.getMessage();
+        try (var server = admin.connect()) {
+            var _ =
+                    server.call(
+                            Rpcs.BACKUP_HOLD,
+                            BackupHoldRequest.newBuilder()
+                                    .setFail("%.400s".formatted(why))
+                                    .build());
+        } catch (Exception e) {
+            failure.addSuppressed(e);
+        }
+    }
+
+    private int verifyOrWrite() throws Exception {
         boolean intoDirectory = Files.isDirectory(target);
         if (verifies ? intoDirectory || keep != null : key.given != null) {
             throw new CliException(
@@ -92,7 +160,7 @@ final class MetadataBackup implements Callable<Integer> {
         }
         if (verifies) {
             var _ = key.verify(target, admin.paths());
-            return report(target);
+            return report(target, null);
         }
         if (keep != null && (keep < 1 || !intoDirectory)) {
             throw new CliException(
@@ -102,21 +170,25 @@ final class MetadataBackup implements Callable<Integer> {
         var authority = TlsIdentity.readCertificate(admin.load().ca());
         String prefix = "keelfs-" + PeerIdentity.fingerprintOf(authority).substring(0, 8) + "-";
         Path file = intoDirectory ? target.resolve(prefix + now() + ".backup") : target;
-        write(file);
+        String inexact = write(file);
+        if (!inexact.isEmpty()) {
+            System.err.println(
+                    "warning: this backup will not restore exactly: " + Printable.of(inexact));
+        }
         if (keep != null) {
             deleteOld(file, prefix, keep);
         }
-        return report(file);
+        return report(file, inexact.isEmpty());
     }
 
-    private int report(Path file) throws IOException {
+    private int report(Path file, @Nullable Boolean exact) throws IOException {
         String keyId = BackupFile.keyId(file);
         if (keyId == null) {
             System.err.println(
                     "warning: this backup is not encrypted, and anybody could have changed it; see keelfs metadata backup-key");
         }
         if (json) {
-            JsonOutput.print(new Written(file.toString(), Files.size(file), keyId != null));
+            JsonOutput.print(new Written(file.toString(), Files.size(file), keyId != null, exact));
         } else {
             System.out.printf(
                     "%s: %s%s%s%n",
@@ -133,8 +205,11 @@ final class MetadataBackup implements Callable<Integer> {
         return TIME.format(Instant.now());
     }
 
-    /** The file gets its name only when it is complete and durable. */
-    private void write(Path file) throws Exception {
+    /**
+     * The file gets its name only when it is complete and durable. Returns why it is not exact, or
+     * nothing.
+     */
+    private String write(Path file) throws Exception {
         Path directory = file.toAbsolutePath().resolveSibling("");
         if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
             throw new FileAlreadyExistsException(file.toString());
@@ -145,36 +220,47 @@ final class MetadataBackup implements Callable<Integer> {
         Path unfinished = Files.createTempFile(directory, UNFINISHED, ""); // With mode 0600.
         unfinished.toFile().deleteOnExit(); // For Ctrl-C.
         try (var server = admin.connect()) {
-            for (int attempt = 1; !fetch(server, unfinished); attempt++) {
+            BackupReply last = fetch(server, unfinished);
+            for (int attempt = 1; !last.getLast(); attempt++) {
                 if (attempt == ATTEMPTS) {
                     throw new CliException(
                             ExitCode.UNREACHABLE,
                             "the connection to the metadata server broke " + ATTEMPTS + " times");
                 }
+                last = fetch(server, unfinished);
             }
             FileTrees.sync(unfinished);
             BackupFile.verify(unfinished);
             Files.move(unfinished, file);
             FileTrees.sync(directory);
+            return last.hasHold()
+                    ? server.call(
+                                    Rpcs.BACKUP_HOLD,
+                                    BackupHoldRequest.newBuilder()
+                                            .setConfirm(last.getHold())
+                                            .setNightly(nightly)
+                                            .build())
+                            .getInexact()
+                    : "not all metadata servers are upgraded";
         } finally {
             Files.deleteIfExists(unfinished);
         }
     }
 
-    /** Returns false if the server has lost the backup, for example at a failover. */
-    private static boolean fetch(AdminConnection server, Path file)
+    /** Returns the final answer. The server may have lost the backup, for example at a failover. */
+    private BackupReply fetch(AdminConnection server, Path file)
             throws IOException, InterruptedException {
         var line = new TerminalLine();
         long offset = 0;
         try (OutputStream out = Files.newOutputStream(file)) {
             BackupReply reply;
             do {
-                reply = server.backup(offset);
+                reply = server.backup(offset, nightly);
                 reply.getPiece().writeTo(out);
                 offset += reply.getPiece().size();
                 line.show(reply.getPackedBytes(), reply.getTotalBytes(), Units.bytes(offset));
             } while (!reply.getLast() && !reply.getUnknown());
-            return reply.getLast();
+            return reply;
         } finally {
             line.show("");
         }

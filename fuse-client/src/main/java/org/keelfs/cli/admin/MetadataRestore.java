@@ -36,7 +36,7 @@ import picocli.CommandLine.Parameters;
             "Makes this host the only metadata server, with the database of a backup or of a surviving server.",
             "All servers must be stopped. A new host gets certificates and settings from the backup.",
             "The replaced database is kept, and the former servers are revoked.",
-            "All sessions end, and nothing is deleted until `keelfs fsck --repair`."
+            "All sessions end, and nothing is deleted until --accept or `keelfs fsck --repair` has accepted the restore."
         })
 final class MetadataRestore implements Callable<Integer> {
     private static final String STORE = BackupFile.STORE;
@@ -70,6 +70,12 @@ final class MetadataRestore implements Callable<Integer> {
             description =
                     "Accepts a backup without a key, such as one of release 0.1.0. Nothing proves who wrote it.")
     boolean unencrypted;
+
+    @Option(
+            names = "--accept",
+            description =
+                    "The server accepts the restore itself if it is exact. Nodes then delete all data that is newer than the backup.")
+    boolean accept;
 
     private @Nullable BackupKey key;
 
@@ -191,7 +197,8 @@ final class MetadataRestore implements Callable<Integer> {
             var server = new RestoredHost(files, process, unpacked, host);
             server.requireNoLeader();
             Set<String> former = server.formerServers();
-            server.certify(prepare(unpacked.resolve(STORE), former));
+            StoreRestorer.Restored restored = prepare(unpacked.resolve(STORE), former);
+            server.certify(restored.revokedUntilMs());
             for (String other : files.names("metadata")) {
                 if (!other.equals(process)) {
                     Path directory = dataDirectory(files, other).toAbsolutePath();
@@ -210,7 +217,7 @@ final class MetadataRestore implements Callable<Integer> {
             }
             server.handOver(owned);
             former.remove(server.name());
-            report(server, former);
+            report(server, former, restored.inexact());
         } finally {
             FileTrees.delete(unpacked);
         }
@@ -227,23 +234,23 @@ final class MetadataRestore implements Callable<Integer> {
         }
     }
 
-    /** Returns the time up to which the former servers are revoked. */
-    private long prepare(Path store, Set<String> former) throws IOException {
+    private StoreRestorer.Restored prepare(Path store, Set<String> former) throws IOException {
         StoreRestorer restorer =
                 ServiceLoader.load(StoreRestorer.class)
                         .findFirst()
                         .orElseThrow(() -> new IOException("this program has no metadata server"));
-        long revokedUntilMs;
+        StoreRestorer.Restored restored;
         try {
-            revokedUntilMs =
-                    restorer.restore(store, Files.isDirectory(source) ? source : null, former);
+            restored =
+                    restorer.restore(
+                            store, Files.isDirectory(source) ? source : null, former, accept);
         } catch (IOException | RuntimeException e) {
             throw new IOException(source + " cannot be restored: " + e.getMessage(), e);
         }
         for (Path path : FileTrees.list(store)) {
             FileTrees.sync(path);
         }
-        return revokedUntilMs;
+        return restored;
     }
 
     private Path aside(Path data) {
@@ -268,14 +275,20 @@ final class MetadataRestore implements Callable<Integer> {
         }
     }
 
-    private static void report(RestoredHost server, Set<String> others) {
+    private void report(RestoredHost server, Set<String> others, String inexact) {
         if (!others.isEmpty()) {
             System.out.println(
                     "revoked, and never to be started again: " + String.join(", ", others));
         }
         System.out.printf(
-                "%s at %s is restored, as the only metadata server%n"
-                        + "next: start it and all nodes, look at the files, then run keelfs fsck --repair%n",
+                "%s at %s is restored, as the only metadata server%n",
                 server.name(), server.address());
+        if (!inexact.isEmpty()) {
+            System.out.println("the restore is not exact: " + inexact);
+        }
+        System.out.println(
+                accept && inexact.isEmpty()
+                        ? "next: start all nodes and this server; keelfs status then says whether the restore needs more"
+                        : "next: start it and all nodes, look at the files, then run keelfs fsck --repair");
     }
 }

@@ -10,10 +10,12 @@ import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
 import org.keelfs.cli.session.AdminOptions;
 import org.keelfs.cli.volume.VolumeListing;
+import org.keelfs.report.BackupReport;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.ClusterReport;
 import org.keelfs.report.PackReport;
 import org.keelfs.report.QuotaReport;
+import org.keelfs.report.ReplicationReport;
 import org.keelfs.report.SessionReport;
 import org.keelfs.report.SnapshotReport;
 import org.keelfs.report.Units;
@@ -118,6 +120,8 @@ public final class StatusCommand implements Callable<Integer> {
         }
         SnapshotReport.lines(status).forEach(System.out::println);
         SessionReport.lines(status).forEach(System.out::println);
+        ReplicationReport.lines(status).forEach(System.out::println);
+        System.out.println(BackupReport.of(status).summary());
         if (status.getBackupKeyId().isEmpty()) {
             System.out.println(
                     "backups are not encrypted: run keelfs metadata backup-key on the host of a metadata server");

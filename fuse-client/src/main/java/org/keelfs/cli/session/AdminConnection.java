@@ -305,8 +305,13 @@ public final class AdminConnection implements AutoCloseable {
     }
 
     /** The next piece of a backup. The first one waits for a checkpoint of the database. */
-    public BackupReply backup(long offset) throws InterruptedException {
-        var request = BackupRequest.newBuilder().setOffset(offset).build();
+    public BackupReply backup(long offset, boolean nightly) throws InterruptedException {
+        var request =
+                BackupRequest.newBuilder()
+                        .setOffset(offset)
+                        .setHolds(true)
+                        .setNightly(nightly)
+                        .build();
         return call(Rpcs.BACKUP, request, COUNT_TIMEOUT_MS);
     }
 

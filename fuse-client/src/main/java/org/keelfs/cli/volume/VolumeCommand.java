@@ -42,6 +42,7 @@ import picocli.CommandLine.Parameters;
             VolumeListing.ListVolumes.class,
             VolumeListing.ShowVolume.class,
             VolumePasswd.class,
+            VolumeSet.class,
             VolumeRemove.class,
             VolumeGrant.class,
             VolumeAccept.class,

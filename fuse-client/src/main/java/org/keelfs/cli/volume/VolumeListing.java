@@ -58,6 +58,10 @@ public final class VolumeListing {
 
     /** One line about a removal. */
     public static String describe(VolumeRemoval removal) {
+        if (removal.getHeld()) {
+            return Printable.of(
+                    removal.getVolume().getName() + " (removed; backups still hold its space)");
+        }
         return Printable.of(
                 "%s (being removed, %s deleted)"
                         .formatted(

@@ -66,7 +66,11 @@ final class VolumeRemove implements Callable<Integer> {
                 throw new CliException(ExitCode.NOT_FOUND, "there is no volume '" + name + "'");
             }
             System.err.printf("the volume %s is being removed; this goes on after Ctrl-C%n", name);
-            follow(server, volume.getId());
+            if (!follow(server, volume.getId())) {
+                System.err.println(
+                        "backups hold its space until newer ones replace them, or until `keelfs metadata backup --release`");
+                return ExitCode.OK;
+            }
         }
         System.err.printf(
                 "the volume %s is removed; `keelfs status` counts the chunks that nodes have yet to delete%n",
@@ -106,26 +110,31 @@ final class VolumeRemove implements Callable<Integer> {
         System.err.printf(
                 "type the name of the volume %s%s to delete all its files%s for ever:%n",
                 name, owner, snapshots == 0 ? "" : " and its " + Plural.of(snapshots, "snapshot"));
+        requireTyped(name, "nothing is removed");
+    }
+
+    /** Reads a line, and throws unless it is the name of the volume. */
+    static void requireTyped(String name, String otherwise) throws IOException {
         String typed =
                 new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))
                         .readLine();
         if (typed == null || !typed.strip().equals(name)) {
             throw new CliException(
-                    ExitCode.USAGE, "nothing is removed: type the volume's name, or add --yes");
+                    ExitCode.USAGE, otherwise + ": type the volume's name, or add --yes");
         }
     }
 
-    /** Shows the progress until the removal is over. */
-    private static void follow(AdminConnection server, int id) throws InterruptedException {
+    /** Shows the progress until the removal is over. Returns false if it waits for backups. */
+    private static boolean follow(AdminConnection server, int id) throws InterruptedException {
         var line = new TerminalLine();
         while (true) {
             Optional<VolumeRemoval> removal =
                     VolumeListing.all(server).getRemovalsList().stream()
                             .filter(each -> each.getVolume().getId() == id)
                             .findAny();
-            if (removal.isEmpty()) {
+            if (removal.isEmpty() || removal.get().getHeld()) {
                 line.show("");
-                return;
+                return removal.isEmpty();
             }
             line.show(VolumeListing.describe(removal.get()));
             Poll.pause(Duration.ofMillis(POLL_MS));

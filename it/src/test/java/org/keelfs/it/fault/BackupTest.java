@@ -141,7 +141,8 @@ final class BackupTest {
 
     @Test
     void anOlderSnapshotBringsBackFilesWhoseChunksWentWithALaterOne() {
-        try (Cluster cluster = builder().start(directory.resolve("run"))) {
+        try (Cluster cluster =
+                builder().setting("backup-holds", "0").start(directory.resolve("run"))) {
             String change = "for f in old/*; do echo more >> $f; done; sync old/*";
             write(cluster, "old");
             cluster.admin("snapshot", "create", "daily").orThrow();
@@ -175,7 +176,8 @@ final class BackupTest {
 
     @Test
     void noFileShowsTheLaterBytesOfItsCopyByReference() {
-        try (Cluster cluster = builder().start(directory.resolve("run"))) {
+        try (Cluster cluster =
+                builder().setting("backup-holds", "0").start(directory.resolve("run"))) {
             String before =
                     """
                     for f in a b c; do echo old > $f; head -c 17M /dev/urandom >> $f; done

@@ -28,6 +28,12 @@ await() { local end=$((SECONDS + 90)); until eval "$1"; do
 is() { [ "$1" = "$2" ] || { echo "expected '$2', got '$1'" >&2; return 1; }; }
 exits() { local code=0; "${@:2}" >said 2>&1 || code=$?; is "$code $(<said)" "$1 $(<said)"; }
 says() { grep -q -- "$1" said || { cat said >&2; return 1; }; }
+            shows() { await "{ admin status || true; } >said 2>&1; grep -q '$1' said" || { cat said >&2; return 1; }; }
+            up() { ${KEELFS%/*}/up --dir $D "$@" >>up.log 2>&1 || { tail up.log >&2; return 1; }; }
+            end() { local p pids=$(for p in "${@:2}"; do cat $D/pid/$p.pid; echo; done); signal "$@"; for p in $pids; do await "! grep -qs . /proc/$p/cmdline"; done; }
+            start() { local kind=${1/node*/storage-node}; $KEELFS ${kind/metadata*/metadata-server} --config $D/conf/$1.yaml >>$D/log/$1.log 2>&1 & disown; }
+            rot() { local f=$(find $D/data/$1 -type f ! -path '*index*' -printf '%b %p\\n' | sort -n | sed -n '$s/^[0-9]* //p')
+                echo rotten | dd of=$f bs=1 seek=$2 conv=notrunc status=none; }
 logged() { cat $D/log/*.log | grep -c -- "$1" || true; }
 before=$(logged 'is suspended: '); suspensions() { echo $(($(logged 'is suspended: ') - before)); }
 git() { command git -c user.name=a -c user.email=a@example.org -c gc.auto=0 "$@"; }

@@ -24,7 +24,6 @@ final class RevokedNodeTest {
             hosts.run(
                     """
                     write() { echo $1 | dd of=$A/f conv=notrunc,fsync status=none; }
-                    shows() { await "{ admin status || true; } >said; grep -q '$1' said"; }
                     write one; admin cluster revoke node3; shows 'certificate of node3 is revoked'; sleep 4
                     signal STOP node2; write two & writer=$!
                     sleep 5; kill -0 $writer; signal 0 node3

@@ -21,6 +21,7 @@ import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.metadata.transaction.CreateVolumeTransaction;
 import org.keelfs.model.SessionId;
+import org.keelfs.namespace.VolumeRemovals;
 import org.keelfs.report.Units;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcPeer;
@@ -192,6 +193,9 @@ public final class ClusterService {
                                             VolumeRemoval.newBuilder()
                                                     .setVolume(Wire.encode(row.volume()))
                                                     .setRemovedFiles(row.removedInodes())
+                                                    .setHeld(
+                                                            VolumeRemovals.isHeld(
+                                                                    tables, row.volume().id()))
                                                     .build())
                             .toList();
                 });

@@ -13,10 +13,12 @@ import org.keelfs.crypto.BackupKey;
 import org.keelfs.lease.LeaseTable;
 import org.keelfs.metadata.heal.Healer;
 import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeReport;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.nodes.ReplicaCensus;
 import org.keelfs.metadata.quota.QuotaLists;
+import org.keelfs.metadata.restore.BackupHolds;
 import org.keelfs.metadata.service.ServerDisk;
 import org.keelfs.metadata.session.MountActivity;
 import org.keelfs.metadata.session.Sessions;
@@ -53,18 +55,20 @@ public final class ClusterStatus {
     private final Healer healer;
     private final Sessions sessions;
     private final ServerDisk disk;
+    private final BackupHolds holds;
 
     public ClusterStatus(
-            MetadataLog log,
-            Clock clock,
+            ServiceContext context,
             NodeTable nodes,
             LeaseTable leases,
             ReplicaCensus census,
             Healer healer,
             Sessions sessions,
-            ServerDisk disk) {
-        this.log = log;
-        this.clock = clock;
+            ServerDisk disk,
+            BackupHolds holds) {
+        this.log = context.log();
+        this.clock = context.clock();
+        this.holds = holds;
         this.nodes = nodes;
         this.leases = leases;
         this.census = census;
@@ -134,15 +138,19 @@ public final class ClusterStatus {
                 log.<SnapshotCounts>read(tables -> SnapshotSummaries.counts(tables, withMounts)));
         addCutOffMounts(reply, withMounts);
         addSpace(reply, withMounts, now);
-        if (!withMounts) {
-            return reply.build();
+        if (withMounts) {
+            addForAdministrators(reply, now);
         }
+        return reply.build();
+    }
+
+    private void addForAdministrators(StatusReply.Builder reply, long now) {
         reply.addAllOperations(
                 MountActivity.together(sessions.all().stream().map(Session::activity).toList()));
         reply.addAllFullQuotas(log.read(QuotaLists::nearlyFull));
         reply.addAllThrottled(sessions.budgets().throttled());
+        reply.setBackups(holds.status()).addAllReplication(healer.resizes().status());
         addMounts(reply, now);
-        return reply.build();
     }
 
     private void addMounts(StatusReply.Builder reply, long now) {

@@ -10,6 +10,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Plural;
 import org.keelfs.metadata.heal.LostRanges.LostPart;
+import org.keelfs.metadata.heal.ResizePass;
 import org.keelfs.metadata.nodes.NodeNames;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.SectorRun;
@@ -21,6 +22,7 @@ import org.keelfs.schema.ChunkRow;
 import org.keelfs.schema.Counter;
 import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.proto.MetadataProto.FsckRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -42,6 +44,7 @@ final class CheckRun implements Runnable {
     private final Report report;
     private final boolean repairs;
     private final boolean deep;
+    private final boolean punchesHoles;
     private final ReplicaRepair replicaRepair;
 
     private NodeNames nodeNames = new NodeNames(List.of());
@@ -51,6 +54,7 @@ final class CheckRun implements Runnable {
         this.report = report;
         this.repairs = request.getRepair();
         this.deep = request.getDeep();
+        this.punchesHoles = repairs && request.getPunchHoles();
         this.replicaRepair = new ReplicaRepair(repairs, request.getFromOneReplica());
     }
 
@@ -105,7 +109,27 @@ final class CheckRun implements Runnable {
                                             report::onRows,
                                             wrong -> found.add(Finding.of(wrong)))
                                     .run();
+                            checkSizes(tables, found);
                             return found;
+                        });
+    }
+
+    private void checkSizes(Tables tables, ListedFindings<Finding> found) {
+        ResizePass.run(tables, volume -> volume.resizing() == 0, Set.of(), () -> report.onRows(0))
+                .forEach(
+                        (id, pass) -> {
+                            if (pass.left() > 0 && tables.volume(id) instanceof VolumeRow volume) {
+                                String detail =
+                                        Plural.of(pass.left(), "chunk has", "chunks have")
+                                                + " another number of replicas than the volume";
+                                found.add(
+                                        new Finding(
+                                                Finding.Kind.UNDER_REPLICATED,
+                                                volume.root(),
+                                                null,
+                                                detail,
+                                                new RowRepair.Resize(id)));
+                            }
                         });
     }
 
@@ -148,10 +172,7 @@ final class CheckRun implements Runnable {
                     search.silent().isEmpty()
                             ? accepts
                             : "start or remove " + readNodeNames().of(search.silent());
-            long absent =
-                    CheckWaits.await(
-                            CompletableFuture.supplyAsync(
-                                    parts.marks()::unknownNodes, parts.executor()));
+            long absent = unknownNodes();
             String detail =
                     "the database is an older copy"
                             + (ended ? "" : "; " + next)
@@ -168,8 +189,19 @@ final class CheckRun implements Runnable {
             }
             report.onRows(0);
         }
-        tell(missing.listed(), false);
+        tellOrPunch(
+                missing.listed(),
+                unknownNodes() > 0
+                        ? Set.of()
+                        : missing.listed().stream()
+                                .map(Finding::chunk)
+                                .collect(Collectors.toSet()));
         report.addLeft(missing.others());
+    }
+
+    private long unknownNodes() {
+        return CheckWaits.await(
+                CompletableFuture.supplyAsync(parts.marks()::unknownNodes, parts.executor()));
     }
 
     // ---- replicas ----
@@ -190,7 +222,12 @@ final class CheckRun implements Runnable {
         List<Verdict> repaired = new ArrayList<>(found.listed());
         repaired.removeIf(verdict -> bad.contains(verdict.row().id()));
         tell(findings(repaired, healer), true);
-        tell(findings(left, healer), false);
+        tellOrPunch(
+                findings(left, healer),
+                left.stream()
+                        .filter(verdict -> verdict.replicas().stream().allMatch(Replica::isLost))
+                        .map(verdict -> verdict.row().id())
+                        .collect(Collectors.toSet()));
         report.addLeft(found.others());
         boolean complete = found.others() == 0;
         CheckWaits.await(
@@ -256,19 +293,55 @@ final class CheckRun implements Runnable {
     }
 
     /** Reads and scrubs find damaged sectors, and healing finds out that no copy is good. */
-    private void tellLostBytes() {
+    private void tellLostBytes() throws InterruptedException {
         var lost =
                 CheckWaits.await(
                         CompletableFuture.supplyAsync(
                                 () -> parts.healer().lostRanges().all(), parts.executor()));
-        List<Finding> found = new ArrayList<>();
+        List<Finding> left = new ArrayList<>();
+        List<Finding> repaired = new ArrayList<>();
         for (LostPart part : lost) {
             Finding finding = parts.log().readCommitted(tables -> finding(tables, part));
-            if (finding != null) {
-                found.add(finding);
+            if (finding != null && mayPunch()) {
+                String why = new HoleRepair(parts, report).punch(part);
+                (why.isEmpty() ? repaired : left)
+                        .add(
+                                finding.withNote(
+                                        why.isEmpty()
+                                                ? "they read as zeros now"
+                                                : "not repaired: " + why));
+            } else if (finding != null) {
+                left.add(finding);
             }
         }
-        tell(found, false);
+        tell(repaired, true);
+        tell(left, false);
+    }
+
+    /** During a restore, a chunk may still be found. */
+    private boolean mayPunch() {
+        return punchesHoles && !parts.log().readCommitted(Restores::isPending);
+    }
+
+    /**
+     * Reports findings that no repair has helped.
+     *
+     * @param lost become holes on request. No node has them, and no program can write them
+     */
+    private void tellOrPunch(List<Finding> findings, Set<ChunkId> lost) {
+        List<List<String>> paths = pathsOf(findings);
+        Set<ChunkId> gone =
+                lost.isEmpty() || !mayPunch()
+                        ? Set.of()
+                        : new HoleRepair(parts, report).dropChunks(lost);
+        for (int i = 0; i < findings.size(); i++) {
+            Finding finding = findings.get(i);
+            boolean isHole = gone.contains(finding.chunk());
+            tell(
+                    isHole ? finding.withNote("its range reads as zeros now") : finding,
+                    paths.get(i),
+                    isHole);
+        }
     }
 
     private static @Nullable Finding finding(Tables tables, LostPart part) {
@@ -297,22 +370,29 @@ final class CheckRun implements Runnable {
     // ---- reports ----
 
     private void tell(List<Finding> findings, boolean repaired) {
-        if (!findings.isEmpty()) {
-            var _ =
-                    parts.log()
-                            .readCommitted(
-                                    tables -> {
-                                        var paths = new FindingPaths(tables, findings, report);
-                                        findings.forEach(f -> tell(f, paths.of(f), repaired));
-                                        return true;
-                                    });
+        List<List<String>> paths = pathsOf(findings);
+        for (int i = 0; i < findings.size(); i++) {
+            tell(findings.get(i), paths.get(i), repaired);
         }
     }
 
-    private void tell(Finding finding, String path, boolean repaired) {
-        report.add(finding, path, repaired);
+    private List<List<String>> pathsOf(List<Finding> findings) {
+        return parts.log()
+                .readCommitted(
+                        tables ->
+                                findings.stream()
+                                        .map(new FindingPaths(tables, findings, report)::of)
+                                        .toList());
+    }
+
+    private void tell(Finding finding, List<String> paths, boolean repaired) {
+        report.add(finding, paths, repaired);
         if (repaired) {
-            LOG.info("Repaired {} of '{}': {}", finding.kind().label(), path, finding.detail());
+            LOG.info(
+                    "Repaired {} of '{}': {}",
+                    finding.kind().label(),
+                    String.join(", ", paths),
+                    finding.detail());
         }
     }
 }

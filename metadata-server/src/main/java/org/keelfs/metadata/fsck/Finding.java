@@ -61,6 +61,16 @@ record Finding(
                 new RowRepair.Sum(account, wrong.counted().minus(wrong.stored())));
     }
 
+    /** The same finding with the result of a repair. */
+    Finding withNote(String note) {
+        return new Finding(kind, inode, chunk, detail + "; " + note, repair, onlyVersionsDiffer);
+    }
+
+    /** Whether programs cannot read some bytes. */
+    boolean isLoss() {
+        return kind == Kind.LOST || kind == Kind.LOST_BYTES || kind == Kind.UNUSABLE;
+    }
+
     /** The kind of mistake. */
     enum Kind {
         /** A name of an inode that does not exist, or is of another type. */

@@ -1,21 +1,21 @@
 package org.keelfs.metadata.fsck;
 
+import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.TreeSet;
-import java.util.function.Consumer;
-import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.audit.AuditPaths;
 import org.keelfs.model.ChunkId;
+import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.InodeId;
+import org.keelfs.namespace.ChunkWalk;
 import org.keelfs.namespace.Packs;
-import org.keelfs.schema.ChunkMapEntry;
 import org.keelfs.schema.ChunkRow;
 import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.SnapshotRow;
@@ -24,19 +24,27 @@ import org.keelfs.schema.VolumeRow;
 
 /**
  * Finds the paths of inodes, as VOLUME:/DIRECTORY/NAME. A file does not know its directories, so
- * all names are read once. A file with several names gets one of them.
+ * all names are read once. A loss gets all names of its files, and their snapshots.
  */
 final class FindingPaths {
     /** Directories above a file that a path shows at most. A loop of directories ends there. */
     private static final int DEPTH_MAX = 256;
 
+    /** Of more snapshots with one chunk, only the first and the last are named. */
+    private static final int SNAPSHOTS_MAX = 8;
+
     private final Tables tables;
     private final TableCheck.Steps steps;
-    private final boolean wantsPacks;
-    private final Map<InodeId, InodeName> links = new HashMap<>();
+    private final Map<InodeId, List<InodeName>> links = new HashMap<>();
+    private final Map<Integer, List<SnapshotRow>> snapshots = new HashMap<>();
 
-    /** The files of packs, and of chunks that were cloned or that left their first file. */
-    private final Map<ChunkId, Set<InodeId>> files = new HashMap<>();
+    /** The positions of chunks and packs. */
+    private final Map<ChunkId, Set<Reference>> references = new HashMap<>();
+
+    /**
+     * @param chunk in the chunk map; for a pack, the chunk that uses it
+     */
+    private record Reference(int volume, ChunkPosition at, ChunkId chunk) {}
 
     /** One name of an inode. */
     private record InodeName(InodeId directory, String name) {}
@@ -48,22 +56,23 @@ final class FindingPaths {
         Set<InodeId> wanted = new HashSet<>();
         for (Finding finding : findings) {
             ChunkId chunk = finding.chunk();
-            if (chunk != null && !isOnlyAtItsPosition(chunk)) {
-                files.put(chunk, new TreeSet<>());
+            if (chunk != null && (finding.isLoss() || !isOnlyAtItsPosition(chunk))) {
+                references.put(chunk, new LinkedHashSet<>());
             }
             if (finding.inode() != null) {
                 wanted.add(finding.inode());
             }
         }
-        this.wantsPacks =
-                files.keySet().stream().anyMatch(id -> tables.packs().pack(id.value()) != null);
-        if (!files.isEmpty()) {
-            forEachInode(this::searchChunks);
-            files.values().forEach(wanted::addAll);
-            searchSnapshots();
+        if (!references.isEmpty()) {
+            searchReferences();
+            references
+                    .values()
+                    .forEach(found -> found.forEach(each -> wanted.add(each.at.inode())));
         }
         if (!wanted.isEmpty()) {
-            forEachInode(row -> searchNames(row, wanted));
+            var _ =
+                    TableCheck.forEachInode(
+                            tables, _ -> steps.onRows(0), row -> searchNames(row, wanted));
         }
     }
 
@@ -74,68 +83,24 @@ final class FindingPaths {
                 && chunk.equals(tables.chunkAt(row.inode(), row.index()));
     }
 
-    private void forEachInode(Consumer<InodeRow> action) {
-        var _ = TableCheck.forEachInode(tables, _ -> steps.onRows(0), action);
-    }
-
-    private void searchChunks(InodeRow file) {
-        for (List<ChunkMapEntry> entries : TableCheck.chunkMap(tables, file.id())) {
-            for (ChunkMapEntry entry : entries) {
-                note(entry.chunk(), file);
-                if (wantsPacks) {
-                    note(new ChunkId(Packs.at(tables, file.id(), entry.index())), file);
-                }
-            }
-        }
-    }
-
-    /**
-     * A layer holds a chunk for its snapshot, and for older ones. The first and the last of these
-     * are named.
-     */
-    private void searchSnapshots() {
-        for (SnapshotRow layer : tables.snapshots().all()) {
-            List<SnapshotRow> upToLayer =
-                    tables.snapshots().of(layer.volume()).stream()
-                            .filter(each -> each.number() <= layer.number())
-                            .toList();
-            tables.snapshots()
-                    .forEachSavedChunk(
-                            layer,
-                            (file, entry) -> {
-                                steps.onRows(0);
-                                noteOld(entry.chunk(), file, entry, upToLayer);
-                                if (wantsPacks) {
-                                    noteOld(
-                                            new ChunkId(Packs.of(tables, entry.chunk())),
-                                            file,
-                                            entry,
-                                            upToLayer);
-                                }
-                            });
-        }
-    }
-
-    private void noteOld(
-            ChunkId id, InodeId file, ChunkMapEntry entry, List<SnapshotRow> snapshots) {
-        Set<InodeId> found = files.get(id);
-        if (found == null) {
-            return;
-        }
-        for (List<SnapshotRow> order : List.of(snapshots, snapshots.reversed())) {
-            order.stream()
-                    .map(each -> file.inSnapshot(each.number()))
-                    .filter(old -> entry.chunk().equals(tables.chunkAt(old, entry.index())))
-                    .findFirst()
-                    .ifPresent(found::add);
-        }
-    }
-
-    private void note(ChunkId id, InodeRow file) {
-        Set<InodeId> found = files.get(id);
-        if (found != null) {
-            found.add(file.id());
-        }
+    private void searchReferences() {
+        boolean wantsPacks =
+                references.keySet().stream()
+                        .anyMatch(id -> tables.packs().pack(id.value()) != null);
+        ChunkWalk.forEach(
+                tables,
+                _ -> true,
+                () -> steps.onRows(0),
+                (volume, at, chunk) -> {
+                    for (ChunkId id :
+                            wantsPacks
+                                    ? List.of(chunk, new ChunkId(Packs.of(tables, chunk)))
+                                    : List.of(chunk)) {
+                        if (references.get(id) instanceof Set<Reference> found) {
+                            found.add(new Reference(volume, at, chunk));
+                        }
+                    }
+                });
     }
 
     private void searchNames(InodeRow directory, Set<InodeId> wanted) {
@@ -145,33 +110,70 @@ final class FindingPaths {
                     directory.id(),
                     entry -> {
                         if (wanted.contains(entry.inode())) {
-                            links.put(
-                                    entry.inode(),
-                                    new InodeName(directory.id(), entry.name().toString()));
+                            links.computeIfAbsent(entry.inode(), _ -> new ArrayList<>())
+                                    .add(new InodeName(directory.id(), entry.name().toString()));
                         }
                     });
         }
     }
 
-    /** The paths of a finding, with commas. Empty for a finding about the tables as a whole. */
-    String of(Finding finding) {
-        ChunkId chunk = finding.chunk();
-        Set<InodeId> found = chunk == null ? null : files.get(chunk);
-        if (found == null || found.isEmpty()) {
-            return finding.inode() == null ? "" : of(finding.inode());
+    /**
+     * The paths of a finding, those in snapshots first. Empty for a finding about the tables as a
+     * whole.
+     */
+    List<String> of(Finding finding) {
+        steps.onRows(0);
+        Set<Reference> found = references.getOrDefault(finding.chunk(), Set.of());
+        if (found.isEmpty()) {
+            return finding.inode() instanceof InodeId inode ? List.of(pathOf(inode)) : List.of();
         }
-        // The report cuts the beginning of a long text, so live files come last.
-        return found.stream()
-                .sorted(Comparator.comparing(inode -> !inode.isInSnapshot()))
-                .map(this::of)
-                .collect(Collectors.joining(", "));
+        Set<String> paths = new LinkedHashSet<>();
+        found.forEach(each -> paths.addAll(inSnapshots(each)));
+        for (Reference each : found) {
+            InodeId file = each.at.inode();
+            if (each.chunk.equals(tables.chunkAt(file, each.at.index()))) {
+                paths.add(pathOf(file));
+                for (InodeName link :
+                        finding.isLoss()
+                                ? links.getOrDefault(file, List.of())
+                                : List.<InodeName>of()) {
+                    paths.add(pathOf(link.directory(), "/" + link.name()));
+                }
+            }
+        }
+        return paths.isEmpty()
+                ? List.of("(deleted, and held by a backup or about to go)")
+                : List.copyOf(paths);
     }
 
-    private String of(InodeId inode) {
-        if (inode.isInSnapshot() && tables.inode(inode) instanceof InodeRow old) {
-            return new AuditPaths(tables, old.volume()).of(inode);
-        }
-        var path = new StringBuilder();
+    private List<String> inSnapshots(Reference reference) {
+        List<InodeId> old =
+                snapshots.computeIfAbsent(reference.volume, tables.snapshots()::of).stream()
+                        .map(row -> reference.at.inode().inSnapshot(row.number()))
+                        .filter(
+                                file ->
+                                        reference.chunk.equals(
+                                                tables.chunkAt(file, reference.at.index())))
+                        .toList();
+        var paths = new AuditPaths(tables, reference.volume);
+        return old.size() <= SNAPSHOTS_MAX
+                ? old.stream().map(paths::of).toList()
+                : List.of(
+                        "%s to %s (%d snapshots)"
+                                .formatted(
+                                        paths.of(old.getFirst()),
+                                        paths.of(old.getLast()),
+                                        old.size()));
+    }
+
+    private String pathOf(InodeId inode) {
+        return inode.isInSnapshot() && tables.inode(inode) instanceof InodeRow old
+                ? new AuditPaths(tables, old.volume()).of(inode)
+                : pathOf(inode, "");
+    }
+
+    private String pathOf(InodeId inode, String below) {
+        var path = new StringBuilder(below);
         InodeId at = inode;
         for (int depth = 0; depth < DEPTH_MAX; depth++) {
             InodeRow row = tables.inode(at);
@@ -179,12 +181,14 @@ final class FindingPaths {
             if (volume != null && volume.root().equals(at)) {
                 return volume.name() + ":" + (path.isEmpty() ? "/" : path);
             }
-            InodeName link = links.computeIfAbsent(at, directory -> nameOf(directory, row));
-            if (link == null) {
+            List<InodeName> names =
+                    links.computeIfAbsent(
+                            at, directory -> Stream.ofNullable(nameOf(directory, row)).toList());
+            if (names.isEmpty()) {
                 return at + path.toString();
             }
-            path.insert(0, "/" + link.name());
-            at = link.directory();
+            path.insert(0, "/" + names.getFirst().name());
+            at = names.getFirst().directory();
         }
         return "..." + path;
     }

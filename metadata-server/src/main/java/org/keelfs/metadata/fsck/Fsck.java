@@ -1,5 +1,6 @@
 package org.keelfs.metadata.fsck;
 
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
@@ -48,7 +49,12 @@ public final class Fsck {
     private Future<?> search = CompletableFuture.completedFuture(null);
 
     /** The state in which the last search for replicas began. */
-    private record SearchState(long restore, Set<NodeId> living) {}
+    private record SearchState(
+            long restore,
+            Set<NodeId> living,
+            List<Boolean> registered,
+            boolean hasMissing,
+            long snapshots) {}
 
     private @Nullable SearchState searched;
     private long searchedNs;
@@ -110,7 +116,19 @@ public final class Fsck {
     private void maybeSearch() {
         long nowNs = parts.clock().nanoTime();
         long restore = parts.log().read(tables -> tables.counter(Counter.RESTORE));
-        var state = new SearchState(restore, parts.nodes().living(nowNs));
+        var state =
+                parts.log()
+                        .read(
+                                tables ->
+                                        new SearchState(
+                                                restore,
+                                                parts.nodes().living(nowNs),
+                                                parts.nodes().all().stream()
+                                                        .filter(node -> !node.row().gone())
+                                                        .map(NodeTable.Node::isRegistered)
+                                                        .toList(),
+                                                !tables.missingAfter(0, 1).isEmpty(),
+                                                tables.counter(Counter.SNAPSHOTS)));
         boolean due = !state.equals(searched) || nowNs - searchedNs > SEARCH_PAUSE_NS;
         if (due && search.isDone()) {
             searched = state;
@@ -123,14 +141,16 @@ public final class Fsck {
         try {
             // The search reads committed rows, and the restore may not be committed yet.
             var _ = CheckWaits.await(parts.log().syncRead());
-            new ReplicaSearch(
+            var replicas =
+                    new ReplicaSearch(
                             parts,
                             _ -> {
                                 if (Thread.currentThread().isInterrupted()) {
                                     throw new CancellationException();
                                 }
-                            })
-                    .run();
+                            });
+            replicas.run();
+            replicas.judge();
         } catch (CancellationException | InterruptedException _) {
             // A check has begun, which goes on with the search, or the server stops.
         } catch (RuntimeException e) {
@@ -152,6 +172,7 @@ public final class Fsck {
             }
             report = new Report(parts.clock().wallNs(), parts.clock());
             last = report;
+            searched = null;
             search.cancel(true); // The check goes on with the search.
             checkThread.execute(new CheckRun(parts, report, request));
         } else if (report == null) {

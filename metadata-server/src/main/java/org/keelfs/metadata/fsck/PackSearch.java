@@ -26,6 +26,7 @@ import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.PackRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.wire.PackCodec;
+import org.keelfs.wire.proto.InspectProto.ChunkFacts;
 
 /**
  * The part of {@link ReplicaSearch} for packs. It finds the fragments that have moved since the
@@ -106,26 +107,35 @@ final class PackSearch {
         return pack.withFragments(fragments);
     }
 
-    /** The tombstones that name a pack, for each of these chunks. */
-    Map<ChunkId, List<PackChoice.PackTombstone>> tombstones(Set<ChunkId> chunks)
-            throws InterruptedException {
-        List<Held> asked =
+    /** What each node has of these chunks. */
+    Map<Held, ChunkFacts> inspect(Set<ChunkId> chunks) throws InterruptedException {
+        return query.inspect(
                 query.present().stream()
                         .flatMap(node -> chunks.stream().map(id -> new Held(node, id)))
-                        .toList();
+                        .toList(),
+                Depth.INDEX);
+    }
+
+    /** The tombstones that name a pack, by chunk. */
+    static Map<ChunkId, List<PackChoice.PackTombstone>> tombstones(Map<Held, ChunkFacts> answers) {
         Map<ChunkId, List<PackChoice.PackTombstone>> found = new HashMap<>();
-        query.inspect(asked, Depth.INDEX)
-                .forEach(
-                        (held, facts) -> {
-                            if (facts.hasPack()) {
-                                found.computeIfAbsent(held.id(), _ -> new ArrayList<>())
-                                        .add(
-                                                new PackChoice.PackTombstone(
-                                                        PackCodec.decode(facts.getPack()),
-                                                        facts.getPromised()));
-                            }
-                        });
+        answers.forEach(
+                (held, facts) -> {
+                    if (facts.hasPack()) {
+                        found.computeIfAbsent(held.id(), _ -> new ArrayList<>())
+                                .add(
+                                        new PackChoice.PackTombstone(
+                                                PackCodec.decode(facts.getPack()),
+                                                facts.getPromised()));
+                    }
+                });
         return found;
+    }
+
+    /** Whether a pack that is still in use has too few fragments. */
+    boolean hasLost() {
+        return log.readCommitted(
+                tables -> lost.stream().anyMatch(id -> tables.packs().pack(id) != null));
     }
 
     /** {@link PackChoice#choose}. */

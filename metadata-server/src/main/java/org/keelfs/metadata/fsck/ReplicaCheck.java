@@ -208,6 +208,7 @@ final class ReplicaCheck {
                     VolumeRow volume = file == null ? null : tables.volume(file.volume());
                     if (file == null
                             || volume == null
+                            || !row.id().equals(tables.chunkAt(file.id(), row.index()))
                             || row.origin() != null
                             || row.pack() != 0
                             || file.attributes().isSharedDevice()) {

@@ -6,8 +6,10 @@ import java.util.List;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.register.Digest;
+import org.keelfs.register.Hint;
 import org.keelfs.schema.ChunkRow;
 
 /** Chooses the replica set of a restored row from what the nodes have of its chunk. Pure. */
@@ -22,6 +24,60 @@ final class ReplicaChoice {
         return replica.answers() && replica.sealed() > 0 && !replica.digest().equals(Digest.EMPTY);
     }
 
+    private static boolean isSealedEmpty(Replica replica) {
+        return replica.votes() && replica.sealed() > 0 && replica.digest().equals(Digest.EMPTY);
+    }
+
+    /** Such a replica has all that the copy knows of. */
+    private static boolean isSealedSince(ChunkRow row, Replica replica) {
+        return replica.votes()
+                && (replica.sealed() > row.epoch()
+                        || (replica.sealed() == row.epoch() && !row.opened()));
+    }
+
+    /**
+     * Whether the chunk was sealed without a sector. Hosts of a shared device leave such chunks.
+     */
+    private static boolean wasEmpty(ChunkRow row, List<Replica> replicas) {
+        List<Replica> empty =
+                replicas.stream()
+                        .filter(r -> isSealedEmpty(r) && r.sealed() >= row.membersSince())
+                        .toList();
+        return !hadSectors(row)
+                && (empty.size() >= row.replicas().majority()
+                        || (replicas.stream().noneMatch(ReplicaChoice::holds)
+                                && empty.stream().anyMatch(r -> isSealedSince(row, r))));
+    }
+
+    private static boolean hadSectors(ChunkRow row) {
+        return row.hint() instanceof Hint hint && !hint.digest().equals(Digest.EMPTY);
+    }
+
+    /**
+     * Whether no write of the chunk was ever acknowledged (R11).
+     *
+     * @param isHeld whether a hold has kept all nodes from dropping it
+     * @param unwritten the nodes with neither sectors nor a tombstone
+     */
+    static boolean wasNeverWritten(
+            ChunkRow row, boolean isHeld, List<Replica> members, Predicate<NodeId> unwritten) {
+        return isHeld
+                && !hadSectors(row)
+                && members.stream().filter(r -> r.votes() && unwritten.test(r.node())).count()
+                        >= row.replicas().majority();
+    }
+
+    /**
+     * Whether a copy has the contents of its origin on a majority of this set. The origin may be
+     * gone then.
+     */
+    static boolean isCopied(ReplicaSet set, List<Replica> replicas) {
+        return replicas.stream()
+                        .filter(r -> set.contains(r.node()) && r.votes() && r.sealed() > 0)
+                        .count()
+                >= set.majority();
+    }
+
     /**
      * Returns the replica set, or null when the chunk cannot be used.
      *
@@ -31,12 +87,13 @@ final class ReplicaChoice {
     static @Nullable ReplicaSet choose(ChunkRow row, List<Replica> replicas, boolean mayBeEmpty) {
         ReplicaSet old = row.replicas();
         Predicate<Replica> isMember = replica -> old.contains(replica.node());
+        boolean countsEmpty = wasEmpty(row, replicas);
         // An older seal outside of the set is what a move before the copy has left behind.
         List<Replica> holders =
                 replicas.stream()
                         .filter(
                                 r ->
-                                        holds(r)
+                                        (holds(r) || (countsEmpty && isSealedEmpty(r)))
                                                 && (isMember.test(r)
                                                         || r.sealed() >= row.membersSince()))
                         .sorted(
@@ -61,6 +118,16 @@ final class ReplicaChoice {
         }
         if (silent > 0) {
             return null;
+        }
+        List<NodeId> later =
+                holders.stream().filter(r -> isSealedSince(row, r)).map(Replica::node).toList();
+        if (holders.size() < old.majority()
+                && !later.isEmpty()
+                && replicas.stream()
+                        .anyMatch(r -> isMember.test(r) && r.votes() && r.sealed() == 0)) {
+            // The set has shrunk since the copy. Its former members have tombstones, which never
+            // vote.
+            return new ReplicaSet(later);
         }
         if (!holders.isEmpty()) {
             List<Replica> all = new ArrayList<>(trusted);

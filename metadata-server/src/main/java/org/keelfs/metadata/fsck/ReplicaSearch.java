@@ -4,28 +4,38 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.keelfs.base.Pages;
 import org.keelfs.layout.ChunkChange;
 import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.nodes.NodeNames;
 import org.keelfs.metadata.nodes.NodeTable;
+import org.keelfs.metadata.restore.HoldStep;
+import org.keelfs.metadata.restore.Holds;
 import org.keelfs.metadata.restore.RestoreStep;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.namespace.Chunks;
+import org.keelfs.namespace.VolumeRemovals;
 import org.keelfs.register.PackName;
 import org.keelfs.schema.ChunkRow;
 import org.keelfs.schema.Counter;
 import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.NodeRow;
+import org.keelfs.schema.SnapshotRow;
 import org.keelfs.schema.Tables;
+import org.keelfs.wire.proto.BackupProto.BackupHold;
+import org.keelfs.wire.proto.InspectProto.ChunkFacts;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -49,6 +59,8 @@ final class ReplicaSearch {
     private final Set<NodeId> silent = new TreeSet<>();
 
     private long restore;
+    private boolean isHeld;
+    private boolean isResizing;
     private PackSearch packs;
 
     ReplicaSearch(Fsck.Parts parts, TableCheck.Steps steps) {
@@ -71,6 +83,7 @@ final class ReplicaSearch {
         while (!done) {
             restore = counter(Counter.RESTORE);
             silent.clear();
+            isHeld = inexact().isEmpty();
             silent.addAll(onExecutor(() -> present(false)));
             packs = newPackSearch();
             done =
@@ -97,11 +110,114 @@ final class ReplicaSearch {
                 && packs.hasStrays();
     }
 
+    private String inexact() {
+        return onExecutor(
+                () -> {
+                    String why = Holds.inexact(parts.log().read(Holds::state));
+                    return !why.isEmpty() || parts.marks().knowsReleases()
+                            ? why
+                            : "too few nodes are left to tell whether its chunks were held";
+                });
+    }
+
+    /**
+     * After {@link #run}: records whether the restore is exact, and ends it if the administrator
+     * has asked for that.
+     */
+    void judge() throws InterruptedException {
+        String obstacle = obstacle();
+        var _ = CheckWaits.await(parts.log().submitSynced(new HoldStep.Judge(obstacle)));
+        if (obstacle.isEmpty()
+                && parts.log().readCommitted(Holds::state).getRestore().getAccept()
+                && endRestore()) {
+            // Some members may lack their chunk. A check would have repaired them.
+            parts.executor()
+                    .execute(
+                            () ->
+                                    present(true)
+                                            .forEach(
+                                                    node ->
+                                                            parts.nodes()
+                                                                    .onMissed(
+                                                                            node,
+                                                                            new ChunkId(0),
+                                                                            parts.clock()
+                                                                                    .nanoTime())));
+        }
+    }
+
+    private String obstacle() {
+        if (!silent.isEmpty()) {
+            return "start %s, or give up a lost node with keelfs node remove"
+                    .formatted(new NodeNames(parts.log().readCommitted(Tables::nodes)).of(silent));
+        }
+        if (onExecutor(parts.marks()::unknownNodes) > 0) {
+            return "start the nodes that joined after the backup, or run keelfs fsck --repair if they are lost";
+        }
+        String why = inexact();
+        if (why.isEmpty()
+                && (packs.hasLost()
+                        || !parts.log()
+                                .readCommitted(tables -> tables.missingAfter(0, 1))
+                                .isEmpty())) {
+            if (parts.log().readCommitted(ReplicaSearch::isDeleting)) {
+                return "wait for the deletion of what older backups held";
+            }
+            why = "some chunks were not found";
+        }
+        if (why.isEmpty() && parts.log().readCommitted(ReplicaSearch::lacksMajority)) {
+            why = "some chunks have lost most of their nodes";
+        }
+        return why.isEmpty()
+                ? ""
+                : "the restore is not exact ("
+                        + why
+                        + "). Look at keelfs fsck, then run keelfs fsck --repair";
+    }
+
+    /** Whether rows are about to go. Their chunks were dropped long ago. */
+    private static boolean isDeleting(Tables tables) {
+        return !Holds.ids(Holds.state(tables), BackupHold.State.RELEASING).isEmpty()
+                || tables.snapshots().all().stream().anyMatch(SnapshotRow::deleting)
+                || tables.removedVolumes().all().stream()
+                        .anyMatch(row -> !VolumeRemovals.isHeld(tables, row.volume().id()));
+    }
+
+    private static boolean lacksMajority(Tables tables) {
+        Set<NodeId> gone =
+                tables.nodes().stream()
+                        .filter(NodeRow::gone)
+                        .map(NodeRow::id)
+                        .collect(Collectors.toSet());
+        List<ReplicaSet> sets = new ArrayList<>();
+        tables.nodeSets()
+                .forEachCount(
+                        count -> {
+                            if (!count.nodeSet().isOfPacks()) {
+                                sets.add(count.nodeSet().replicas());
+                            }
+                        });
+        return sets.stream()
+                .anyMatch(
+                        set ->
+                                set.nodes().stream().filter(node -> !gone.contains(node)).count()
+                                        < set.majority());
+    }
+
     /** Lets the server delete and heal again. Refused if a node was silent. */
-    boolean endRestore() {
-        boolean ends =
-                silent.isEmpty()
-                        && CheckWaits.await(parts.log().submitSynced(new RestoreStep.End(restore)));
+    boolean endRestore() throws InterruptedException {
+        if (!silent.isEmpty()) {
+            return false;
+        }
+        // The chunks of later backups become orphans. The nodes must know that first.
+        List<Long> later = Holds.ids(parts.log().read(Holds::state), BackupHold.State.ADOPTED);
+        var _ = CheckWaits.await(parts.log().submitSynced(new HoldStep.BeginRelease(later, false)));
+        while (!Holds.ids(parts.log().readCommitted(Holds::state), BackupHold.State.RELEASING)
+                        .isEmpty()
+                && !onExecutor(() -> present(true)).isEmpty()) {
+            pause();
+        }
+        boolean ends = CheckWaits.await(parts.log().submitSynced(new RestoreStep.End(restore)));
         if (ends) {
             LOG.info("The restore is accepted: the server deletes and heals again");
         }
@@ -174,7 +290,8 @@ final class ReplicaSearch {
                                                                 && !row.replicas().contains(id))
                                         .toList());
         List<Long> fresh = onExecutor(() -> rows.stream().map(_ -> parts.epochs().draw()).toList());
-        var tombstones = packs.tombstones(moved);
+        var facts = packs.inspect(moved);
+        var tombstones = PackSearch.tombstones(facts);
         List<ChunkChange> changes = new ArrayList<>();
         List<ChunkChange> repacked = new ArrayList<>();
         for (int i = 0; i < rows.size(); i++) {
@@ -195,10 +312,15 @@ final class ReplicaSearch {
                 changes.add(new ChunkChange.Fenced(row.id(), fresh.get(i)));
             }
             boolean mayBeEmpty =
-                    moved.contains(row.id()) && told.isEmpty() && mayBeEmpty(row, found.get(i));
+                    moved.contains(row.id())
+                            && told.isEmpty()
+                            && mayBeEmpty(row, found.get(i), facts);
             // A silent node may have the fragments that the pack lacks.
             boolean waits = name != null && !silent.isEmpty();
             ReplicaSet at = waits ? null : ReplicaChoice.choose(row, replicas, mayBeEmpty);
+            if (at != null) {
+                onFound(row, at, replicas, changes);
+            }
             changes.add(new ChunkChange.Searched(row.id(), at, fresh.get(i)));
         }
         // These come last, because they may mark other chunks as missing.
@@ -206,6 +328,16 @@ final class ReplicaSearch {
         steps.onRows(rows.size());
         return CheckWaits.await(
                 parts.log().submitSynced(new RestoreStep.Found(restore, changes, upTo)));
+    }
+
+    private void onFound(
+            ChunkRow row, ReplicaSet at, List<Replica> replicas, List<ChunkChange> changes) {
+        if (row.origin() != null && ReplicaChoice.isCopied(at, replicas)) {
+            changes.add(new ChunkChange.Open(row.id(), row.epoch()));
+        }
+        if (at.size() != row.replicas().size() && !isResizing) {
+            isResizing = CheckWaits.await(parts.log().submitSynced(new RestoreStep.ResizeAll()));
+        }
     }
 
     /** A node without a replica may have a tombstone, and has to answer that question too. */
@@ -219,8 +351,15 @@ final class ReplicaSearch {
      * A copy begins with its origin. A chunk beyond the end of the file may never have been
      * written.
      */
-    private boolean mayBeEmpty(ChunkRow row, List<Replica> members) {
-        return row.origin() != null
+    private boolean mayBeEmpty(
+            ChunkRow row, List<Replica> members, Map<FragmentQuery.Held, ChunkFacts> facts) {
+        Predicate<NodeId> unwritten =
+                node ->
+                        facts.get(new FragmentQuery.Held(node, row.id())) instanceof ChunkFacts told
+                                && told.getUnwritten();
+        // An opened copy may have moved to nodes that are lost. Its origin may be gone too.
+        return (row.origin() != null && !isHeld)
+                || ReplicaChoice.wasNeverWritten(row, isHeld, members, unwritten)
                 || ReplicaChoice.isEmptyOverPack(row, members)
                 || parts.log().readCommitted(tables -> isBehindTheSize(tables, row));
     }

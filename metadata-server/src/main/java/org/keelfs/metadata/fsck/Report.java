@@ -3,6 +3,7 @@ package org.keelfs.metadata.fsck;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.StringJoiner;
 import java.util.concurrent.CancellationException;
 import org.keelfs.base.Clock;
 import org.keelfs.model.ChunkId;
@@ -15,6 +16,9 @@ import org.keelfs.wire.proto.MetadataProto.FsckReply;
 final class Report implements TableCheck.Steps {
     /** The caller asks several times a second. One that is silent for so long has ended. */
     private static final long ABANDONED_NS = 60_000_000_000L;
+
+    /** A character has three bytes at most. */
+    private static final int TEXT_CHARS_MAX = MessageLimits.FINDING_TEXT_BYTES_MAX / 3;
 
     private final Clock clock;
 
@@ -77,7 +81,22 @@ final class Report implements TableCheck.Steps {
         state.setRows(state.getRows() + count);
     }
 
-    synchronized void add(Finding finding, String path, boolean repaired) {
+    /** A finding with many paths gets several lines, and counts once. */
+    synchronized void add(Finding finding, List<String> paths, boolean repaired) {
+        var line = new StringJoiner(", ");
+        for (String path : paths) {
+            if (line.length() > 0
+                    && line.length() + ", ".length() + path.length() > TEXT_CHARS_MAX) {
+                addLine(finding, line.toString(), repaired);
+                line = new StringJoiner(", ");
+            }
+            line.add(path);
+        }
+        addLine(finding, line.toString(), repaired);
+        addLeft(repaired ? 0 : 1);
+    }
+
+    private synchronized void addLine(Finding finding, String path, boolean repaired) {
         InodeId inode = finding.inode();
         ChunkId chunk = finding.chunk();
         findings.add(
@@ -90,13 +109,11 @@ final class Report implements TableCheck.Steps {
                         .setDetail(cut(finding.detail()))
                         .setRepaired(repaired)
                         .build());
-        addLeft(repaired ? 0 : 1);
     }
 
-    /** The end of a path says more than its begin. A character has three bytes at most. */
+    /** The end of a path says more than its begin. */
     private static String cut(String text) {
-        int max = MessageLimits.FINDING_TEXT_BYTES_MAX / 3;
-        return text.length() <= max ? text : text.substring(text.length() - max);
+        return text.substring(Math.max(0, text.length() - TEXT_CHARS_MAX));
     }
 
     /** Counts findings that are not listed. */

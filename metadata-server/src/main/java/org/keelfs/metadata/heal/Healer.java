@@ -67,6 +67,7 @@ public final class Healer {
     private final HealingProgress progress = new HealingProgress();
 
     private final MoveWindow moving;
+    private final Resizes resizes;
 
     /** Orders that run or wait for their next attempt, beyond which no node can ask for more. */
     private static final int ORDERS_MAX = 50_000;
@@ -102,6 +103,8 @@ public final class Healer {
         this.census = census;
         this.afterMs = afterMs;
         this.moving = new MoveWindow(epochs::last);
+        this.resizes =
+                new Resizes(context, nodes, chunk -> moving.contains(chunk) || moving.waits(chunk));
         this.driver =
                 new MoveDriver(log, executor, clock, nodes, links, layouts, issuer, lostRanges);
         this.dueNs = clock.nanoTime();
@@ -157,6 +160,11 @@ public final class Healer {
     /** The healing of packs. */
     public PackHealer packs() {
         return packs;
+    }
+
+    /** The changes of the number of replicas. */
+    public Resizes resizes() {
+        return resizes;
     }
 
     /** Sectors without a good copy. */
@@ -241,6 +249,7 @@ public final class Healer {
         reviewLostRanges(nowNs);
         packs.tick(nowNs);
         moving.resize(living.size(), bytesPerSecond);
+        beginResizes(nowNs);
         beginLargeMoves(false, nowNs);
         if (bytesPerSecond == 0 || nowNs - dueNs < 0) {
             return;
@@ -268,6 +277,9 @@ public final class Healer {
     private void moveOn() {
         if (bytesPerSecond != 0 && !log.read(Restores::isPending)) {
             long nowNs = clock.nanoTime();
+            if (moving.wantsBatch()) {
+                beginResizes(nowNs);
+            }
             beginLargeMoves(true, nowNs);
             if (round.isWalked() && moving.wantsBatch()) {
                 beginMoves(chooser(nowNs), nowNs);
@@ -277,7 +289,10 @@ public final class Healer {
 
     private void beginLargeMoves(boolean quiet, long nowNs) {
         while (bytesPerSecond != 0 && moving.takeLarge(quiet) instanceof ChunkId chunk) {
-            begin(chunk, chooser(nowNs), false, nowNs);
+            MoveChooser chooser = chooser(nowNs);
+            if (!resize(chunk, chooser, false, nowNs)) {
+                begin(chunk, chooser, false, nowNs);
+            }
         }
     }
 
@@ -376,36 +391,137 @@ public final class Healer {
             return;
         }
         round.retrySoon();
-        if (!waits && row.origin() != null) {
-            // Open the copy. Its origin is on the same nodes, and cannot move before that.
+        if (!waits) {
+            openIfCopy(row, nowNs);
+        }
+    }
+
+    /** Its origin is on the same nodes, and neither can move before that. */
+    private void openIfCopy(ChunkRow row, long nowNs) {
+        if (row.origin() != null) {
             var members =
                     row.replicas().nodes().stream().filter(node -> nodes.isAlive(node, nowNs));
             var open = Reseal.open(row.replicas(), members.findFirst().orElseThrow());
-            run(chunk, driver.change(row, open, bytesPerSecond));
+            run(row.id(), driver.change(row, open, bytesPerSecond));
         }
+    }
+
+    /** Chunks that lack a replica go first. */
+    private void beginResizes(long nowNs) {
+        if (bytesPerSecond == 0
+                || !resizes.hasNext()
+                || (round.first() instanceof HealingRound.PendingMove wish
+                        && wish.urgency() < MoveChooser.RACK)) {
+            return;
+        }
+        MoveChooser chooser = chooser(nowNs);
+        for (int tried = 0;
+                tried < TRIES && resizes.hasNext() && moving.hasSmallPlace(true);
+                tried++) {
+            boolean _ = resize(resizes.next(), chooser, true, nowNs);
+        }
+    }
+
+    /**
+     * Returns false if the chunk needs no other number of replicas, or cannot get it. The next pass
+     * finds a chunk that is busy now.
+     */
+    private boolean resize(ChunkId chunk, MoveChooser chooser, boolean small, long nowNs) {
+        ChunkRow row = log.read(tables -> tables.chunk(chunk));
+        if (row == null
+                || resizes.wantedSize(row) == row.replicas().size()
+                || moving.isBusy(chunk)
+                || moving.waits(chunk)) {
+            return false;
+        }
+        ReplicaSet to = chooser.resize(row, resizes.wantedSize(row));
+        if (to == null) {
+            resizes.onTried(
+                    chunk,
+                    "some chunks need more nodes that are up and have free space; see keelfs fsck");
+        } else if (!row.isMovable()) {
+            openIfCopy(row, nowNs);
+        } else if (small && to.size() < row.replicas().size()) {
+            moving.onLarge(chunk, true); // A scrub may read as much as a copy.
+        } else {
+            changeSize(row, to, small);
+        }
+        return to != null;
+    }
+
+    private void changeSize(ChunkRow row, ReplicaSet to, boolean small) {
+        var reseal = Reseal.resize(row.replicas(), to);
+        var order =
+                to.size() > row.replicas().size()
+                        ? copy(row, reseal, small)
+                        : driver.shrink(row, reseal, () -> resizes.wantedSize(row) == to.size())
+                                .thenApply(OptionalLong::of);
+        follow(
+                row.id(),
+                order.whenCompleteAsync(
+                        (bytes, failure) -> {
+                            if (failure != null || bytes.isPresent()) {
+                                resizes.onTried(
+                                        row.id(),
+                                        failure == null
+                                                ? ""
+                                                : String.valueOf(
+                                                        Futures.cause(failure).getMessage()));
+                            }
+                        },
+                        executor),
+                small,
+                true);
     }
 
     private void move(ChunkRow row, MoveChooser.Move move, boolean small, boolean fills) {
         round.retrySoon();
         progress.begin(clock.nanoTime());
-        nodes.notePlaced(new ReplicaSet(List.of(move.target())));
-        var reseal = Reseal.move(row.replicas(), move.out(), move.target());
-        var order =
-                small
-                        ? driver.moveIfSmall(row, reseal, bytesPerSecond)
-                        : driver.change(row, reseal, bytesPerSecond).thenApply(OptionalLong::of);
-        moving.onBegun(row.id(), small);
+        follow(
+                row.id(),
+                copy(row, Reseal.move(row.replicas(), move.out(), move.target()), small),
+                small,
+                fills);
+    }
+
+    private CompletableFuture<OptionalLong> copy(ChunkRow row, Reseal reseal, boolean small) {
+        nodes.notePlaced(
+                new ReplicaSet(
+                        reseal.to().nodes().stream()
+                                .filter(node -> !row.replicas().contains(node))
+                                .toList()));
+        return small
+                ? driver.moveIfSmall(row, reseal, bytesPerSecond)
+                : driver.change(row, reseal, bytesPerSecond).thenApply(OptionalLong::of);
+    }
+
+    private void follow(
+            ChunkId chunk, CompletableFuture<OptionalLong> order, boolean small, boolean fills) {
+        moving.onBegun(chunk, small);
         var _ =
                 order.whenCompleteAsync(
                         (bytes, failure) -> {
-                            end(row.id(), failure);
+                            end(chunk, failure);
                             if (failure == null) {
                                 bytes.ifPresentOrElse(
-                                        progress::onMoved, () -> moving.onLarge(row.id(), fills));
+                                        progress::onMoved, () -> moving.onLarge(chunk, fills));
                                 moveOn();
                             }
                         },
                         executor);
+    }
+
+    /**
+     * {@link MoveDriver#punchHoles}. Fails with EAGAIN while the chunk is being moved or copied.
+     */
+    public CompletableFuture<Long> punchHoles(ChunkRow row) {
+        if (moving.contains(row.id()) || !row.isMovable()) {
+            return CompletableFuture.failedFuture(
+                    new FsException(Errno.EAGAIN, "the chunk is being moved or copied"));
+        }
+        var order = driver.punchHoles(row);
+        run(row.id(), order);
+        return order;
     }
 
     /**

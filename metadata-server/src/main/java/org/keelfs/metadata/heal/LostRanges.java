@@ -1,5 +1,7 @@
 package org.keelfs.metadata.heal;
 
+import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -7,7 +9,9 @@ import java.util.concurrent.TimeUnit;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.SectorRun;
+import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.proto.MetadataProto.MoveChunkReply;
+import org.keelfs.wire.proto.NodeProto.Run;
 
 /**
  * Sectors of which no replica has a good copy. The nodes remember the damage, so a restarted server
@@ -47,6 +51,28 @@ public final class LostRanges {
                             .toList();
             chunks.put(chunk, new LostPart(chunk, node, reply.getLostSectors(), runs, nowNs));
         }
+    }
+
+    /** The sectors that each member reports as lost. So one node alone has nothing erased. */
+    static List<Run> lostAtAll(List<MoveChunkReply> replies) {
+        int end = RegisterCodec.CHUNK_SECTORS_MAX;
+        var common = new BitSet();
+        common.set(0, end);
+        for (MoveChunkReply reply : replies) {
+            var own = new BitSet();
+            for (Run run : reply.getLostList()) {
+                int first = Math.clamp(run.getFirst(), 0, end);
+                own.set(first, Math.clamp((long) first + run.getCount(), first, end));
+            }
+            common.and(own);
+        }
+        List<Run> runs = new ArrayList<>();
+        for (int at = common.nextSetBit(0);
+                at >= 0;
+                at = common.nextSetBit(common.nextClearBit(at))) {
+            runs.add(Run.newBuilder().setFirst(at).setCount(common.nextClearBit(at) - at).build());
+        }
+        return runs;
     }
 
     /** Whether another search for this chunk would be too early. */

@@ -13,6 +13,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -40,12 +41,14 @@ import org.keelfs.schema.ChunkRow;
 import org.keelfs.security.capability.CapabilityRights;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.RegisterCodec;
+import org.keelfs.wire.proto.InspectProto.InspectChunksRequest;
 import org.keelfs.wire.proto.MetadataProto.DropChunk;
 import org.keelfs.wire.proto.MetadataProto.DropChunksRequest;
 import org.keelfs.wire.proto.MetadataProto.MoveChunkReply;
 import org.keelfs.wire.proto.MetadataProto.MoveChunkReply.CatchUpResult;
 import org.keelfs.wire.proto.MetadataProto.MoveChunkRequest;
 import org.keelfs.wire.proto.MetadataProto.Replica;
+import org.keelfs.wire.proto.NodeProto.Run;
 
 /**
  * Orders a storage node to copy a chunk, seals it, and records the result (R9). Confined to the
@@ -141,21 +144,147 @@ final class MoveDriver {
     }
 
     /**
-     * The same for the move of one replica, if the chunk is small. Answers nothing for a large
-     * chunk, which stays as it is.
+     * The same for a set that nodes join, if the chunk is small. Answers nothing for a large chunk,
+     * which stays as it is.
      */
     CompletableFuture<OptionalLong> moveIfSmall(ChunkRow row, Reseal move, long bytesPerSecond) {
-        return order(row, move.repairer(), copying(bytesPerSecond).setSmall(true))
+        var copies =
+                move.to().nodes().stream()
+                        .filter(node -> !row.replicas().contains(node))
+                        .map(node -> order(row, node, copying(bytesPerSecond).setSmall(true)))
+                        .toList();
+        return Futures.all(copies)
                 .thenComposeAsync(
-                        reply ->
-                                reply.getLarge()
+                        replies ->
+                                replies.stream().anyMatch(MoveChunkReply::getLarge)
                                         ? CompletableFuture.completedFuture(OptionalLong.empty())
                                         : whileClosed(
                                                         row,
                                                         move,
                                                         fresh -> sealIn(fresh, move, true, true))
-                                                .thenApply(_ -> OptionalLong.of(reply.getBytes())),
+                                                .thenApply(
+                                                        _ ->
+                                                                OptionalLong.of(
+                                                                        replies.stream()
+                                                                                .mapToLong(
+                                                                                        MoveChunkReply
+                                                                                                ::getBytes)
+                                                                                .sum())),
                         executor);
+    }
+
+    /**
+     * The same for a smaller set. Its members first read all their sectors: only the leaving ones
+     * may have good copies.
+     */
+    CompletableFuture<Long> shrink(ChunkRow row, Reseal reseal, BooleanSupplier isStillWanted) {
+        return Futures.all(reseal.to().nodes().stream().map(node -> scrub(row.id(), node)).toList())
+                .thenComposeAsync(
+                        damaged -> {
+                            FsException.require(
+                                    !damaged.contains(true),
+                                    Errno.EIO,
+                                    "a replica has damaged sectors: see keelfs fsck");
+                            FsException.require(
+                                    isStillWanted.getAsBoolean(),
+                                    Errno.EAGAIN,
+                                    "the number of replicas has just changed");
+                            return change(row, reseal, 0);
+                        },
+                        executor);
+    }
+
+    /**
+     * Answers whether the replica has damaged sectors. The node then reports them, and repairs
+     * them.
+     */
+    private CompletableFuture<Boolean> scrub(ChunkId chunk, NodeId node) {
+        RpcClient client = links.to(node);
+        return client == null
+                ? notConnected(node)
+                : client.call(
+                                Rpcs.INSPECT_CHUNKS,
+                                InspectChunksRequest.newBuilder()
+                                        .addChunks(chunk.value())
+                                        .setScrub(true)
+                                        .build(),
+                                CATCH_UP_TIMEOUT_MS)
+                        .thenApply(reply -> reply.getChunks(0).getDamaged());
+    }
+
+    private <T> CompletableFuture<T> notConnected(NodeId node) {
+        return CompletableFuture.failedFuture(
+                new FsException(Errno.EIO, NodeNames.in(nodes).of(node) + " is not connected"));
+    }
+
+    /**
+     * Turns the first runs of sectors that no member can read into holes. The chunk is closed
+     * meanwhile, so no program has written them again. Answers the number of runs.
+     */
+    CompletableFuture<Long> punchHoles(ChunkRow row) {
+        List<NodeId> members = row.replicas().nodes();
+        for (NodeId node : members) {
+            if (!nodes.answers(node, clock.nanoTime())) {
+                return notConnected(node);
+            }
+        }
+        var all = new Reseal(members.getFirst(), members, row.replicas(), members, false);
+        return whileClosed(
+                row,
+                all,
+                fresh ->
+                        links.seal(
+                                        complete(
+                                                withReplicas(
+                                                        copying(0), fresh, all, links.subject()),
+                                                fresh))
+                                .thenComposeAsync(
+                                        digest ->
+                                                Futures.all(
+                                                                members.stream()
+                                                                        .map(
+                                                                                node ->
+                                                                                        send(
+                                                                                                fresh,
+                                                                                                node,
+                                                                                                CHANGE_TIMEOUT_MS,
+                                                                                                subject ->
+                                                                                                        withReplicas(
+                                                                                                                copying(
+                                                                                                                                0)
+                                                                                                                        .setSmall(
+                                                                                                                                true)
+                                                                                                                        .setRepairSectors(
+                                                                                                                                true),
+                                                                                                                fresh,
+                                                                                                                null,
+                                                                                                                subject)))
+                                                                        .toList())
+                                                        .thenComposeAsync(
+                                                                replies ->
+                                                                        punch(
+                                                                                fresh,
+                                                                                digest,
+                                                                                LostRanges
+                                                                                        .lostAtAll(
+                                                                                                replies)),
+                                                                executor),
+                                        executor));
+    }
+
+    private CompletableFuture<Long> punch(ChunkRow fresh, Digest sealed, List<Run> holes) {
+        var plan = MoveChunkRequest.newBuilder().addAllHoles(holes);
+        ByteString writes =
+                issuer.describe(fresh, null, 0, links.subject(), null, CapabilityRights.WRITE);
+        fresh.replicas()
+                .nodes()
+                .forEach(node -> plan.addTo(node.value()).addReplicas(replica(node, writes)));
+        return (holes.isEmpty()
+                        ? CompletableFuture.completedFuture(sealed)
+                        : links.seal(complete(plan, fresh)))
+                .thenComposeAsync(
+                        digest -> layouts.commitChange(fresh, fresh.replicas(), digest), executor)
+                .thenApply(_ -> (long) holes.size());
     }
 
     private static MoveChunkRequest.Builder copying(long bytesPerSecond) {
@@ -497,9 +626,7 @@ final class MoveDriver {
         RpcClient client = links.to(target);
         ByteString subject = nodes.subject(target);
         if (client == null || subject == null) {
-            return CompletableFuture.failedFuture(
-                    new FsException(
-                            Errno.EIO, NodeNames.in(nodes).of(target) + " is not connected"));
+            return notConnected(target);
         }
         return client.call(Rpcs.MOVE_CHUNK, complete(order.apply(subject), row), timeoutMs)
                 .thenApply(MoveDriver::taken);

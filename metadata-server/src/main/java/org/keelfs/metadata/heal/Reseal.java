@@ -43,6 +43,24 @@ public record Reseal(
         return new Reseal(target, from.nodes(), new ReplicaSet(to), List.of(), false);
     }
 
+    /**
+     * All replicas vote, and the set grows or shrinks. Each member of a smaller set has to be
+     * sealed.
+     */
+    public static Reseal resize(ReplicaSet from, ReplicaSet to) {
+        NodeId repairer =
+                to.nodes().stream()
+                        .filter(node -> !from.contains(node))
+                        .findFirst()
+                        .orElse(to.nodes().getFirst());
+        return new Reseal(
+                repairer,
+                from.nodes(),
+                to,
+                to.size() < from.size() ? to.nodes() : List.of(),
+                false);
+    }
+
     /** All replicas vote and stay. */
     static Reseal open(ReplicaSet set, NodeId repairer) {
         return new Reseal(repairer, set.nodes(), set, List.of(), false);

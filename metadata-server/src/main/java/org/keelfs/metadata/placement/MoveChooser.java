@@ -1,5 +1,6 @@
 package org.keelfs.metadata.placement;
 
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -215,6 +216,39 @@ public final class MoveChooser {
                         row.replicas(),
                         row.keyId(),
                         usable.stream().map(Candidate::unused).toList());
+    }
+
+    /**
+     * The replica set with another size: the present one and more nodes, or its most widely spread
+     * living members. All members of a family get the same set. Null: too few nodes can take part.
+     */
+    public @Nullable ReplicaSet resize(ChunkRow row, int size) {
+        List<Candidate> members = members(row.replicas());
+        if (members.stream().filter(Candidate::alive).count() < row.replicas().majority()) {
+            return null;
+        }
+        boolean grows = size > members.size();
+        List<Candidate> chosen = new ArrayList<>(grows ? members : List.of());
+        // A full member could not take the writes that it has missed.
+        List<Candidate> roomy =
+                members.stream()
+                        .filter(c -> c.alive() && c.hasRoom() && !leaving.contains(c.node()))
+                        .toList();
+        List<Candidate> staying = roomy.size() >= size ? roomy : members;
+        List<Candidate> from =
+                (grows ? usable : staying)
+                        .stream()
+                                .filter(c -> !leaving.contains(c.node()))
+                                .map(c -> grows && !FamilyMoves.hasRelatives(row) ? c : c.unused())
+                                .toList();
+        while (chosen.size() < size) {
+            Candidate next = Placement.another(from, chosen, row.keyId());
+            if (next == null) {
+                return null;
+            }
+            chosen.add(next);
+        }
+        return new ReplicaSet(chosen.stream().map(Candidate::node).toList());
     }
 
     private @Nullable Move choose(ReplicaSet replicas, long seed, List<Candidate> targets) {

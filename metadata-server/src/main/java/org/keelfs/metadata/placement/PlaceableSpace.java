@@ -48,6 +48,26 @@ public final class PlaceableSpace {
     }
 
     /**
+     * The share of the space for files that is free, from 0 to 1. It is 1 while most nodes are
+     * silent.
+     *
+     * @param placeableBytes {@link #bytes} of all nodes. That is 0 also for lack of nodes
+     */
+    public static double freeShare(List<Candidate> candidates, int replicas, long placeableBytes) {
+        List<Candidate> known =
+                candidates.stream().filter(node -> node.alive() && node.totalBytes() > 0).toList();
+        if (2 * known.size() <= candidates.size()) {
+            return 1;
+        }
+        int stored = Math.min(replicas, known.size());
+        long total = bytes(known.stream().map(Candidate::unused).toList(), Set.of(), stored);
+        return Math.min(
+                1,
+                (double) Math.max(placeableBytes, bytes(known, Set.of(), stored))
+                        / Math.max(1, total));
+    }
+
+    /**
      * Places as many bytes as possible with each replica in another domain, and takes their room.
      * Returns the bytes of one replica.
      */

@@ -63,6 +63,7 @@ public final class BackupService implements AutoCloseable {
     private final Map<RpcPeer, Transfer> transfers = new ConcurrentHashMap<>();
     private final MetadataLog log;
     private final Path checkpoints;
+    private final Checkpoints held;
     private final OtherFiles otherFiles;
     private final ExecutorService threads;
 
@@ -71,7 +72,12 @@ public final class BackupService implements AutoCloseable {
      * @param threads runs each task on a thread of its own; closed with this service
      */
     public BackupService(
-            MetadataLog log, Path checkpoints, OtherFiles otherFiles, ExecutorService threads) {
+            MetadataLog log,
+            Path checkpoints,
+            Checkpoints held,
+            OtherFiles otherFiles,
+            ExecutorService threads) {
+        this.held = held;
         this.log = log;
         this.checkpoints = checkpoints;
         this.otherFiles = otherFiles;
@@ -85,6 +91,11 @@ public final class BackupService implements AutoCloseable {
                 routes,
                 Rpcs.SET_BACKUP_KEY,
                 (_, request) -> setKey(request.getKey().toByteArray()));
+    }
+
+    /** Called ten times a second. */
+    public void tick() {
+        held.dropIfStale();
     }
 
     private CompletableFuture<SetBackupKeyReply> setKey(byte[] text) {
@@ -116,7 +127,7 @@ public final class BackupService implements AutoCloseable {
             var transfer = new Transfer(rpc);
             transfers.put(rpc.peer(), transfer);
             rpc.peer().onClose(() -> transfer.abandoned = true);
-            threads.execute(transfer::run);
+            threads.execute(() -> transfer.run(request));
         }
     }
 
@@ -139,11 +150,16 @@ public final class BackupService implements AutoCloseable {
             return !ended && offset == sentBytes && calls.offer(rpc);
         }
 
-        void run() {
+        void run(BackupRequest request) {
             Path directory = null;
             try {
                 directory = Files.createTempDirectory(Files.createDirectories(checkpoints), "");
-                log.checkpoint(directory.resolve(BackupFile.STORE));
+                Path store = directory.resolve(BackupFile.STORE);
+                if (request.getHolds() && log.read(MetadataFormat::isNewest)) {
+                    reply.setHold(held.make(store, request.getNightly() ? checkpoints : null));
+                } else {
+                    log.checkpoint(store);
+                }
                 otherFiles.writeTo(directory);
                 for (Path file : FileTrees.list(directory)) {
                     long bytes = Files.isDirectory(file) ? 0 : Files.size(file);
@@ -163,7 +179,7 @@ public final class BackupService implements AutoCloseable {
                 reply.setLast(true);
                 send();
                 LOG.info("'{}' has fetched a backup of {} bytes", peer.commonName(), sentBytes);
-            } catch (IOException | RuntimeException e) {
+            } catch (IOException | InterruptedException | RuntimeException e) {
                 LOG.warn("The backup for '{}' has ended: {}", peer.commonName(), e.toString());
                 fail(e);
             } finally {
@@ -239,6 +255,7 @@ public final class BackupService implements AutoCloseable {
     /** Ends all backups. Their threads delete the checkpoints. */
     @Override
     public void close() {
+        held.drop();
         threads.shutdownNow();
     }
 }

@@ -5,10 +5,15 @@ import java.security.MessageDigest;
 import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
@@ -26,6 +31,8 @@ import org.keelfs.schema.RevocationRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.security.capability.CapabilityKeys;
 import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.proto.BackupProto.HoldList;
+import org.keelfs.wire.proto.MetadataProto.HeartbeatRequest;
 import org.keelfs.wire.proto.MetadataProto.LogMark;
 import org.keelfs.wire.proto.MetadataProto.RegisterNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.Revocation;
@@ -51,6 +58,15 @@ public final class LogMarks {
     private final Runnable onRevoked;
     private final AuditWitnesses witnesses;
     private final long waitsUntilNs;
+
+    /** The nodes that have shown a genuine mark. */
+    private final Set<Integer> shown = new HashSet<>();
+
+    /**
+     * The holds in the durable mark of each node, by its last heartbeat. Empty: the node has
+     * release 0.1.0.
+     */
+    private final Map<NodeId, Optional<HoldList>> stored = new HashMap<>();
 
     private CompletableFuture<LogMark> last = new CompletableFuture<>();
 
@@ -119,7 +135,53 @@ public final class LogMarks {
 
     /** At least this many nodes have joined since the copy was made, and have not come back. */
     public long unknownNodes() {
-        return Math.max(0, expectedNodes - nodes.all().size());
+        return Math.max(
+                0,
+                expectedNodes
+                        + log.read(Holds::state).getRestore().getRemovedNodes()
+                        - nodes.all().size());
+    }
+
+    /**
+     * Whether at least half of the nodes have shown a mark. One of them then knows of each released
+     * hold.
+     */
+    public boolean knowsReleases() {
+        return 2 * shown.size()
+                >= Math.max(expectedNodes, log.read(Holds::state).getRestore().getNodes());
+    }
+
+    /** A registered node has sent a heartbeat. */
+    public void onHeartbeat(NodeId node, HeartbeatRequest request) {
+        stored.put(
+                node,
+                request.hasStoredHolds()
+                        ? Optional.of(request.getStoredHolds())
+                        : Optional.empty());
+    }
+
+    private long count(Predicate<Optional<HoldList>> which) {
+        return present()
+                .map(node -> stored.get(node.row().id()))
+                .filter(Objects::nonNull)
+                .filter(which)
+                .count();
+    }
+
+    /** Whether most nodes have stored a mark in which this hold is released. */
+    boolean doMostDeny(long hold) {
+        return 2 * count(mark -> mark.isPresent() && Holds.denies(mark.get(), hold))
+                > present().count();
+    }
+
+    /** Whether a node is known to have release 0.1.0. */
+    public boolean isAnyOld() {
+        return count(Optional::isEmpty) > 0;
+    }
+
+    /** Whether so many are that no hold could be released. */
+    boolean areMostOld() {
+        return isAnyOld() && 2 * count(Optional::isEmpty) >= present().count();
     }
 
     /** A mark for this store. Completes when the log is durable up to here. */
@@ -177,6 +239,10 @@ public final class LogMarks {
             return null;
         }
         expectedNodes = Math.max(expectedNodes, mark.getNodes());
+        shown.add(mark.getNode());
+        if (mark.hasHolds()) {
+            apply(new HoldStep.Merge(mark.getHolds()));
+        }
         if (!log.read(tables -> JumpTransaction.isKnown(tables, mark))) {
             witnesses.onLaterMark(mark, certificate);
             onUnknown(mark, certificate);

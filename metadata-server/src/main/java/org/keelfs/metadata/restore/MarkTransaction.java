@@ -3,6 +3,7 @@ package org.keelfs.metadata.restore;
 import org.keelfs.audit.AuditChains;
 import org.keelfs.metadata.log.Transaction;
 import org.keelfs.schema.Tables;
+import org.keelfs.wire.proto.BackupProto.HoldList;
 import org.keelfs.wire.proto.MetadataProto.LogMark;
 
 /**
@@ -14,8 +15,12 @@ public record MarkTransaction(long start, long position) implements Transaction<
     @Override
     public LogMark apply(Tables tables) {
         tables.putMarkedPosition(start, position);
-        return LogMark.newBuilder()
-                .setStart(start)
+        var mark = LogMark.newBuilder();
+        HoldList holds = Holds.list(Holds.state(tables));
+        if (holds.getLast() != 0) {
+            mark.setHolds(holds);
+        }
+        return mark.setStart(start)
                 .setPosition(position)
                 .addAllCounters(JumpTransaction.counters(tables))
                 .addAllAudit(new AuditChains(tables.audit()).points())

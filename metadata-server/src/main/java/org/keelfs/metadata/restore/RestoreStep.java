@@ -6,6 +6,7 @@ import org.keelfs.metadata.log.Transaction;
 import org.keelfs.schema.Counter;
 import org.keelfs.schema.RevocationRow;
 import org.keelfs.schema.Tables;
+import org.keelfs.wire.proto.BackupProto.BackupState;
 
 /** The small commands around a restore. Each answers whether it has changed something. */
 public sealed interface RestoreStep extends Transaction<Boolean> {
@@ -41,6 +42,17 @@ public sealed interface RestoreStep extends Transaction<Boolean> {
         public Boolean apply(Tables tables) {
             tables.addTo(Counter.RESTORE, 1);
             tables.putCounter(Counter.SEARCHED_CHUNK, 0);
+            return true;
+        }
+    }
+
+    /**
+     * A chunk is found with fewer replicas than its row had. No row of a chunk names its volume.
+     */
+    record ResizeAll() implements RestoreStep {
+        @Override
+        public Boolean apply(Tables tables) {
+            tables.volumes().forEach(volume -> tables.putVolume(volume.resized()));
             return true;
         }
     }
@@ -89,6 +101,7 @@ public sealed interface RestoreStep extends Transaction<Boolean> {
             boolean ends = tables.counter(Counter.RESTORE) == restore;
             if (ends) {
                 tables.putCounter(Counter.RESTORE, 0);
+                boolean _ = Holds.change(tables, BackupState.Builder::clearRestore);
             }
             return ends;
         }

@@ -17,11 +17,13 @@ import org.keelfs.schema.Tables;
  * @param servers names of the former metadata servers
  * @param secret replaces the secret of the tables
  * @param nowMs milliseconds since 1970
+ * @param accept whether the server accepts an exact restore itself
  */
-public record RestoreTransaction(Set<String> servers, ByteString secret, long nowMs)
+public record RestoreTransaction(Set<String> servers, ByteString secret, long nowMs, boolean accept)
         implements Transaction<Long> {
     @Override
     public Long apply(Tables tables) {
+        var _ = new HoldStep.BeginRestore(accept).apply(tables);
         for (SessionRow session : tables.sessions()) {
             var _ = new EndSessionTransaction(session.id(), true).apply(tables);
         }

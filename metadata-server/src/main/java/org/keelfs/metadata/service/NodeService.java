@@ -235,6 +235,7 @@ public final class NodeService {
         if (nodes.onHeartbeat(known, report, clock.nanoTime()) && !row.draining()) {
             drainBadDisk(row, report.diskErrors());
         }
+        marks.onHeartbeat(id, request);
         unreadable.forEach(chunk -> healer.repairSectors(id, chunk));
         watch(id, rpc.peer());
         if (!request.getThrottled().isEmpty()) {

@@ -53,7 +53,9 @@ record RecallExcuses(ServiceContext context, NodeTable nodes) {
         List<NodeId> usable = takesWrites.getOrDefault(true, List.of());
         int missing = takesWrites.getOrDefault(false, List.of()).size();
         int replicas =
-                tables.volume(file.volume()) instanceof VolumeRow volume ? volume.replicas() : 1;
+                tables.volume(file.volume()) instanceof VolumeRow volume && volume.resizing() == 0
+                        ? volume.replicas()
+                        : 1;
         boolean anyFull =
                 takesWrites.getOrDefault(false, List.of()).stream().anyMatch(nodes::isFull);
         if (usable.size() < (anyFull ? replicas : replicas / 2 + 1)) {

@@ -34,7 +34,8 @@ public record CreateSnapshotTransaction(SnapshotRow row) implements Transaction<
                 tables.volume(volume) != null && tables.removedVolumes().get(volume) == null,
                 Errno.ENOENT,
                 "the volume is removed");
-        List<SnapshotRow> all = tables.snapshots().of(volume);
+        List<SnapshotRow> all =
+                tables.snapshots().of(volume).stream().filter(each -> !each.isHidden()).toList();
         List<String> names =
                 all.stream().filter(each -> !each.deleting()).map(SnapshotRow::name).toList();
         FsException.require(

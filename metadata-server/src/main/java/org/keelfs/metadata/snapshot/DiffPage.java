@@ -67,7 +67,7 @@ public final class DiffPage {
                 "the page does not exist");
         List<Integer> living =
                 tables.snapshots().of(volume.id()).stream()
-                        .filter(row -> !row.deleting())
+                        .filter(SnapshotRow::isVisible)
                         .map(SnapshotRow::number)
                         .toList();
         FsException.require(

@@ -36,9 +36,9 @@ public final class SnapshotDeletions {
         public Optional<SnapshotRow> apply(Tables tables) {
             Optional<SnapshotRow> found =
                     tables.snapshots().of(volume).stream()
-                            .filter(row -> row.number() == number)
+                            .filter(row -> row.number() == number && !row.isHidden())
                             .findAny();
-            found.ifPresent(row -> tables.snapshots().beginDeletion(row, nowMs));
+            found.ifPresent(row -> tables.snapshots().hideOrDelete(row, nowMs));
             return found;
         }
     }
@@ -86,6 +86,18 @@ public final class SnapshotDeletions {
                                 volume, number, context.clock().wallNs() / 1_000_000));
         enqueue(volume);
         return deleted;
+    }
+
+    /** Deletes a hidden snapshot that no backup needs any more. */
+    public void release(SnapshotRow row) {
+        var _ =
+                maker.submitHeld(
+                        row.volume(),
+                        tables -> {
+                            tables.snapshots().beginDeletion(row, 0);
+                            return true;
+                        });
+        enqueue(row.volume());
     }
 
     private void enqueue(int volume) {

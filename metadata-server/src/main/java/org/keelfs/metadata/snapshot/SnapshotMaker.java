@@ -4,17 +4,23 @@ import com.google.protobuf.MessageLite;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.IntFunction;
 import java.util.function.LongFunction;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Futures;
 import org.keelfs.layout.Epochs;
 import org.keelfs.lease.LeaseTable;
 import org.keelfs.metadata.gc.Fencer;
@@ -33,6 +39,7 @@ import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.schema.SnapshotRow;
 import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.proto.SnapshotProto.SyncMountReply;
 import org.keelfs.wire.proto.SnapshotProto.SyncMountRequest;
 import org.keelfs.wire.proto.SnapshotProto.YieldRequest;
@@ -54,7 +61,11 @@ public final class SnapshotMaker {
     private final Sessions sessions;
     private final LeaseTable leases;
     private final Layouts layouts;
-    private final Set<Integer> making = new HashSet<>();
+
+    /** The ends of the snapshots that are being made, by volume. */
+    private final Map<Integer, CompletableFuture<?>> making = new HashMap<>();
+
+    private boolean isMakingAll;
     private final DeviceFences devices;
 
     /** When sessions were asked in vain that can be suspended. */
@@ -111,13 +122,7 @@ public final class SnapshotMaker {
      */
     public CompletableFuture<MadeSnapshot> create(
             int volume, String name, byte[] call, boolean scheduled) {
-        if (leases.isGrace() || making.contains(volume)) {
-            throw new RpcException(
-                    RpcStatus.BUSY,
-                    leases.isGrace()
-                            ? "mounts have yet to reclaim their leases"
-                            : "another snapshot is being made");
-        }
+        requireTurn(making.containsKey(volume));
         for (SnapshotRow row : log.read(tables -> tables.snapshots().of(volume))) {
             if (call.length > 0 && Arrays.equals(call, row.call())) {
                 return log.syncRead()
@@ -125,39 +130,121 @@ public final class SnapshotMaker {
             }
         }
         var _ = log.read(tables -> CreateSnapshotTransaction.check(tables, volume, name));
+        requireNoneSilent(session -> session.volume() == volume);
+        List<String> unsynced = new ArrayList<>();
+        var made =
+                forEachWriter(volume, session -> sync(session, unsynced))
+                        .thenComposeAsync(
+                                _ -> log.submitSynced(new DrawNumberTransaction(volume)),
+                                context.executor())
+                        .thenComposeAsync(
+                                number ->
+                                        record(
+                                                volume,
+                                                nowMs ->
+                                                        new SnapshotRow(
+                                                                volume, number, name, nowMs, false,
+                                                                scheduled, call)),
+                                context.executor())
+                        .thenApplyAsync(
+                                row ->
+                                        new MadeSnapshot(
+                                                row,
+                                                Stream.concat(
+                                                                unsynced.stream(),
+                                                                suspended(volume)
+                                                                        .map(Session::description))
+                                                        .toList()),
+                                context.executor())
+                        .whenCompleteAsync((_, _) -> making.remove(volume), context.executor());
+        making.put(volume, made);
+        return made;
+    }
+
+    private void requireTurn(boolean isTaken) {
+        if (leases.isGrace() || isMakingAll || isTaken) {
+            throw new RpcException(
+                    RpcStatus.BUSY,
+                    leases.isGrace()
+                            ? "mounts have yet to reclaim their leases"
+                            : "another snapshot is being made");
+        }
+    }
+
+    private void requireNoneSilent(Predicate<Session> matters) {
         unansweredNs
                 .entrySet()
                 .removeIf(asked -> !awaitsSuspension(asked.getKey(), asked.getValue()));
         for (Session silent : unansweredNs.keySet()) {
-            if (silent.volume() == volume) {
+            if (matters.test(silent)) {
                 throw suspensionPending(silent);
             }
         }
-        making.add(volume);
-        List<String> unsynced = new ArrayList<>();
-        return forEachWriter(volume, session -> sync(session, unsynced))
+    }
+
+    /**
+     * The steps of {@link #create} for all volumes at once. A writer that does not yield can change
+     * only its open chunks, until they are sealed.
+     *
+     * @param waits whether such a writer fails this attempt, as in {@link #create}
+     * @param record gets the volumes whose writers have all yielded. It adds the snapshots, and
+     *     completes when they are durable
+     */
+    public <T> CompletableFuture<T> createAll(
+            boolean waits, Function<Set<Integer>, CompletableFuture<T>> record) {
+        requireTurn(false);
+        requireNoneSilent(_ -> waits);
+        isMakingAll = true;
+        Map<Integer, List<SessionId>> held = new TreeMap<>();
+        return CompletableFuture.allOf(making.values().toArray(CompletableFuture<?>[]::new))
+                .handle((_, _) -> true)
                 .thenComposeAsync(
-                        _ -> log.submitSynced(new DrawNumberTransaction(volume)),
+                        _ ->
+                                forEachVolume(
+                                        waits,
+                                        volume ->
+                                                forEachWriter(
+                                                        volume,
+                                                        session ->
+                                                                sync(session, new ArrayList<>()))),
                         context.executor())
                 .thenComposeAsync(
-                        number ->
-                                record(
-                                        volume,
-                                        nowMs ->
-                                                new SnapshotRow(
-                                                        volume, number, name, nowMs, false,
-                                                        scheduled, call)),
+                        _ ->
+                                forEachVolume(
+                                        waits,
+                                        volume ->
+                                                stopWriters(
+                                                        volume,
+                                                        held.computeIfAbsent(
+                                                                volume, _ -> new ArrayList<>()))),
                         context.executor())
-                .thenApplyAsync(
-                        row ->
-                                new MadeSnapshot(
-                                        row,
-                                        Stream.concat(
-                                                        unsynced.stream(),
-                                                        suspended(volume).map(Session::description))
-                                                .toList()),
-                        context.executor())
-                .whenCompleteAsync((_, _) -> making.remove(volume), context.executor());
+                .thenComposeAsync(record, context.executor())
+                .whenCompleteAsync(
+                        (_, failure) -> {
+                            isMakingAll = false;
+                            held.forEach((volume, yielded) -> release(volume, yielded, failure));
+                        },
+                        context.executor());
+    }
+
+    /** Completes when all steps have ended, with the volumes whose step has succeeded. */
+    private CompletableFuture<Set<Integer>> forEachVolume(
+            boolean waits, IntFunction<CompletableFuture<?>> step) {
+        Set<Integer> done = new TreeSet<>();
+        List<CompletableFuture<Boolean>> steps = new ArrayList<>();
+        for (VolumeRow volume : log.read(Tables::volumes)) {
+            steps.add(
+                    step.apply(volume.id())
+                            .handleAsync(
+                                    (_, failure) -> {
+                                        if (waits && failure != null) {
+                                            throw new CompletionException(Futures.cause(failure));
+                                        }
+                                        return failure == null && done.add(volume.id());
+                                    },
+                                    context.executor()));
+        }
+        return Futures.all(steps).thenApply(_ -> done);
     }
 
     private CompletableFuture<?> sync(Session session, List<String> unsynced) {
@@ -201,13 +288,26 @@ public final class SnapshotMaker {
 
     /** Only the outcome of the record ends the hold. */
     private CompletableFuture<SnapshotRow> record(int volume, LongFunction<SnapshotRow> rowAt) {
+        List<SessionId> yielded = new ArrayList<>();
+        return stopWriters(volume, yielded)
+                .thenComposeAsync(
+                        _ ->
+                                log.submitSynced(
+                                        new CreateSnapshotTransaction(
+                                                rowAt.apply(context.clock().wallNs() / 1_000_000))),
+                        context.executor())
+                .whenCompleteAsync(
+                        (_, failure) -> release(volume, yielded, failure), context.executor());
+    }
+
+    /** Holds back the layouts of a volume until {@link #release}, and makes its writers yield. */
+    private CompletableFuture<Void> stopWriters(int volume, List<SessionId> yielded) {
         layouts.table().hold(volume);
         long suspendedAt =
                 suspended(volume)
                         .mapToLong(session -> leases.suspendedAt(session.id()))
                         .max()
                         .orElse(0);
-        List<SessionId> yielded = new ArrayList<>();
         return forEachWriter(
                         volume,
                         session ->
@@ -217,21 +317,14 @@ public final class SnapshotMaker {
                                         YieldRequest.getDefaultInstance(),
                                         YIELD_TIMEOUT_MS,
                                         _ -> yielded.add(session.id())))
-                .thenComposeAsync(_ -> devices.fence(volume, suspendedAt), context.executor())
-                .thenComposeAsync(
-                        _ ->
-                                log.submitSynced(
-                                        new CreateSnapshotTransaction(
-                                                rowAt.apply(context.clock().wallNs() / 1_000_000))),
-                        context.executor())
-                .whenCompleteAsync(
-                        (_, failure) -> {
-                            if (failure == null) {
-                                layouts.onSnapshot(volume);
-                            }
-                            layouts.release(volume, yielded);
-                        },
-                        context.executor());
+                .thenComposeAsync(_ -> devices.fence(volume, suspendedAt), context.executor());
+    }
+
+    private void release(int volume, List<SessionId> yielded, @Nullable Throwable failure) {
+        if (failure == null) {
+            layouts.onSnapshot(volume);
+        }
+        layouts.release(volume, yielded);
     }
 
     /** Submits a record, and holds back the layouts of a volume until the record is durable. */

@@ -74,7 +74,7 @@ record SnapshotSchedule(List<KeepRule> rules) {
                         SnapshotRow.COUNT_MAX
                                 - SPARE
                                 - snapshots.stream()
-                                        .filter(row -> !row.deleting() && !row.scheduled())
+                                        .filter(row -> row.isVisible() && !row.scheduled())
                                         .count());
         int kept = rules.stream().mapToInt(KeepRule::count).sum();
         FsException.require(
@@ -98,7 +98,7 @@ record SnapshotSchedule(List<KeepRule> rules) {
 
     /** The snapshots that a schedule has made and not deleted, in the same order. */
     static List<SnapshotRow> own(List<SnapshotRow> snapshots) {
-        return snapshots.stream().filter(row -> row.scheduled() && !row.deleting()).toList();
+        return snapshots.stream().filter(row -> row.scheduled() && row.isVisible()).toList();
     }
 
     /**

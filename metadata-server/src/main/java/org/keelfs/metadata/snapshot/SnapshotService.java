@@ -11,12 +11,9 @@ import org.keelfs.metadata.log.CallAnswers;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.people.Accounts;
-import org.keelfs.model.InodeId;
-import org.keelfs.model.SectorRun;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.Rpcs;
-import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.ScheduleRow;
 import org.keelfs.schema.SnapshotRow;
 import org.keelfs.schema.Tables;
@@ -171,7 +168,10 @@ public record SnapshotService(
                         instanceof ScheduleRow schedule) {
             reply.setSchedule(SnapshotSummaries.encode(volume, schedule));
         }
-        List<SnapshotRow> rows = log.read(tables -> tables.snapshots().of(volume.id()));
+        List<SnapshotRow> rows =
+                log.read(tables -> tables.snapshots().of(volume.id())).stream()
+                        .filter(row -> !row.isHidden())
+                        .toList();
         return log.syncRead()
                 .thenApplyAsync(
                         _ -> {
@@ -184,47 +184,13 @@ public record SnapshotService(
                                                         counts
                                                                 ? log.readCommitted(
                                                                         tables ->
-                                                                                heldBytes(
-                                                                                        tables,
-                                                                                        volume,
-                                                                                        row))
+                                                                                tables.snapshots()
+                                                                                        .heldBytes(
+                                                                                                row))
                                                                 : 0));
                             }
                             return reply.build();
                         },
                         readers);
-    }
-
-    /**
-     * Each saved chunk counts in full, up to the space of its file. Nodes may share most of its
-     * sectors.
-     */
-    private static long heldBytes(Tables tables, VolumeRow volume, SnapshotRow row) {
-        var held =
-                new Object() {
-                    long bytes;
-                    long leftOfFile;
-                    @Nullable InodeId file;
-                };
-        tables.snapshots()
-                .forEachSavedChunk(
-                        row,
-                        (file, _) -> {
-                            if (!file.equals(held.file)) {
-                                held.file = file;
-                                InodeRow then = tables.inode(file.inSnapshot(row.number()));
-                                held.leftOfFile =
-                                        then == null
-                                                ? 0
-                                                : then.attributes().isSharedDevice()
-                                                        ? then.attributes().size()
-                                                        : then.attributes().allocatedSectors()
-                                                                * SectorRun.SECTOR_BYTES;
-                            }
-                            long bytes = Math.min(held.leftOfFile, volume.chunkBytes());
-                            held.bytes += bytes;
-                            held.leftOfFile -= bytes;
-                        });
-        return held.bytes;
     }
 }

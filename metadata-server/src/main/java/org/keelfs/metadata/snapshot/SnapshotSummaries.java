@@ -36,7 +36,9 @@ public final class SnapshotSummaries {
                         .sorted(Comparator.comparing(ScheduleValue::getIsPrivate))
                         .toList();
         return SnapshotCounts.newBuilder()
-                .setSnapshots(tables.counter(Counter.SNAPSHOTS))
+                .setSnapshots(
+                        tables.counter(Counter.SNAPSHOTS)
+                                - tables.counter(Counter.HIDDEN_SNAPSHOTS))
                 .setSchedules(schedules.size())
                 .setFailing(failing.size())
                 .addAllFailures(failing.stream().limit(withNames ? FAILURES_MAX : 0).toList())
@@ -53,7 +55,7 @@ public final class SnapshotSummaries {
 
     private static SnapshotSummary of(Tables tables, VolumeRow volume) {
         List<SnapshotRow> rows =
-                tables.snapshots().of(volume.id()).stream().filter(row -> !row.deleting()).toList();
+                tables.snapshots().of(volume.id()).stream().filter(SnapshotRow::isVisible).toList();
         var summary =
                 SnapshotSummary.newBuilder()
                         .setVolume(volume.name())

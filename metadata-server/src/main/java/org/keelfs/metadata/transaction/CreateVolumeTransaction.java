@@ -81,7 +81,9 @@ public record CreateVolumeTransaction(
         }
         int id = Math.toIntExact(tables.draw(Counter.VOLUME));
         var root = RootDirectory.create(tables, id, uid, gid, ROOT_MODE, timeNs);
-        VolumeRow row = new VolumeRow(id, name, chunkBytes, replicas, keyring, root.id(), owner);
+        VolumeRow row =
+                new VolumeRow(id, name, chunkBytes, replicas, keyring, root.id(), owner)
+                        .withReplicas(replicas, tables.nodes());
         tables.putVolume(row);
         QuotaRow usual = tables.usage().quota(QuotaAccount.NEW_PRIVATE_VOLUMES);
         if (row.isPrivate() && usual != null) {

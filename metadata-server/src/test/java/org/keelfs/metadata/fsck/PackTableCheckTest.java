@@ -30,7 +30,9 @@ final class PackTableCheckTest {
     private List<String> findings() {
         List<Finding> found = rows.check();
         var paths = new FindingPaths(rows.tables, found, _ -> {});
-        return found.stream().map(each -> each.kind().label() + " " + paths.of(each)).toList();
+        return found.stream()
+                .map(each -> each.kind().label() + " " + String.join(", ", paths.of(each)))
+                .toList();
     }
 
     private void assertRepaired(String finding) {

@@ -1,7 +1,9 @@
 package org.keelfs.metadata.fsck;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.Arrays;
 import java.util.List;
@@ -78,5 +80,28 @@ class ReplicaChoiceTest {
         assertNull(choose(none(1), none(2), none(3), has(4, 9, 1), has(5, 9, 1)));
         assertEquals(
                 set(1, 2, 3), ReplicaChoice.choose(ROW, List.of(none(1), none(2), none(3)), true));
+    }
+
+    @Test
+    void aMajorityWithASealAndNoSectorsHasAnEmptyChunk() {
+        assertEquals(set(1, 2, 3), choose(has(1, 10, 0), has(2, 10, 0), none(3)));
+        assertEquals(
+                set(3, 4, 5),
+                choose(none(1), none(2), has(3, 20, 0), has(4, 20, 0), has(5, 20, 0)));
+        assertNull(choose(has(1, 10, 0), none(2), none(3)));
+    }
+
+    @Test
+    void aSetThatHasShrunkLosesItsTombstones() {
+        assertEquals(set(2), choose(none(1), has(2, 20, 1), none(3)));
+        assertEquals(set(1, 2, 3), choose(none(1), has(2, 10, 1), none(3)));
+    }
+
+    @Test
+    void anUnknownChunkIsEmptyOnlyUnderAHoldAndWithoutTombstones() {
+        List<Replica> members = List.of(none(1), none(2), silent(3));
+        assertTrue(ReplicaChoice.wasNeverWritten(ROW, true, members, _ -> true));
+        assertFalse(ReplicaChoice.wasNeverWritten(ROW, false, members, _ -> true));
+        assertFalse(ReplicaChoice.wasNeverWritten(ROW, true, members, node -> node.value() != 2));
     }
 }

@@ -107,11 +107,11 @@ final class SnapshotCheckTest {
     }
 
     @Test
-    void aLostChunkIsNamedInItsFirstAndLastSnapshot() {
+    void aLostChunkIsNamedInAllItsSnapshots() {
         var lost = new Finding(Finding.Kind.LOST, file, chunk.id(), "", null);
         assertEquals(
-                "v:/.snapshots/a/file, v:/.snapshots/c/file",
-                new FindingPaths(tables, List.of(lost), _ -> {}).of(lost));
+                "v:/.snapshots/a/file, v:/.snapshots/b/file, v:/.snapshots/c/file",
+                String.join(", ", new FindingPaths(tables, List.of(lost), _ -> {}).of(lost)));
     }
 
     @Test

@@ -133,7 +133,7 @@ final class TableCheckTest {
         List<Finding> found = check();
         assertEquals(List.of(kind), found.stream().map(Finding::kind).toList(), found::toString);
         Finding finding = found.getFirst();
-        assertEquals(path, new FindingPaths(tables, found, _ -> {}).of(finding));
+        assertEquals(path, String.join(", ", new FindingPaths(tables, found, _ -> {}).of(finding)));
         return finding;
     }
 
@@ -281,7 +281,9 @@ final class TableCheckTest {
         apply(new CloneCommand(file, clone, 0, 0, 1, CHUNK_BYTES, 256, false));
         assertEquals(List.of(), check());
         var unusable = new Finding(Kind.UNUSABLE, file, chunk(0), "", null);
-        String both = new FindingPaths(tables, List.of(unusable), _ -> {}).of(unusable);
+        String both =
+                String.join(
+                        ", ", new FindingPaths(tables, List.of(unusable), _ -> {}).of(unusable));
         assertEquals("v:/dir/file, v:/dir/clone", both);
         var row = tables.chunk(chunk(0));
         assertNotNull(row);

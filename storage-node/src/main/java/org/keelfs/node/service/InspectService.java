@@ -111,6 +111,10 @@ public record InspectService(
         synchronized (index.lock(chunk)) {
             ReplicaState state = index.state(chunk);
             position = index.position(chunk);
+            facts.setUnwritten(
+                    state == null
+                            || (state.status() == ReplicaState.Status.LIVE
+                                    && state.digest().equals(Digest.EMPTY)));
             if (state != null && index.packOf(chunk) instanceof PackName name) {
                 facts.setPack(PackCodec.encode(name)).setPromised(state.promised());
             } else if (state != null && state.status() == ReplicaState.Status.LIVE) {

@@ -28,6 +28,11 @@ public enum FailoverPromise {
      */
     ADMIN_CHANGES_STAY,
     /**
+     * A checkpoint equals the snapshots of its hold. The newest confirmed hold stays, and no other
+     * one goes before most nodes know.
+     */
+    BACKUPS_ARE_EXACT,
+    /**
      * A change that a mount sends after its suspension lands neither over another mount's change,
      * nor behind a read under a lock that it has lost.
      */

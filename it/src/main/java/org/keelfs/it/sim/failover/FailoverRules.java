@@ -6,6 +6,8 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.lease.LeaseTable;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.Transaction;
+import org.keelfs.metadata.restore.RestoreTransaction;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.replication.Applier;
 import org.keelfs.replication.SlowLeaderDetector;
@@ -86,5 +88,15 @@ public class FailoverRules {
     /** Whether a lock that a program has released can count as lost. */
     public boolean remembersReleasedLocks() {
         return true;
+    }
+
+    /** Whether no call runs between the record of a hold and its checkpoint. */
+    public boolean pausesForCheckpoint() {
+        return true;
+    }
+
+    /** The command that prepares a backup for its server. */
+    public Transaction<?> restore(RestoreTransaction restore) {
+        return restore;
     }
 }

@@ -17,6 +17,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.it.sim.SimScheduler;
 import org.keelfs.lease.LeaseMode;
+import org.keelfs.metadata.restore.Holds;
 import org.keelfs.metadata.restore.RestoreTransaction;
 import org.keelfs.metadata.transaction.CreateVolumeTransaction;
 import org.keelfs.metadata.transaction.RaiseFormatTransaction;
@@ -75,7 +76,7 @@ public final class FailoverRun {
         this.trace = tracing ? new ArrayList<>() : null;
         var rows = new SimRows();
         rows.apply(new CreateVolumeTransaction(VOLUME, 1 << 20, NODES, new byte[0], 0, 0, 1));
-        if (options.suspends()) {
+        if (options.suspends() || options.hasAdmin()) {
             rows.apply(new RaiseFormatTransaction());
         }
         this.raft = group("first", rows);
@@ -171,7 +172,7 @@ public final class FailoverRun {
         trace("RESTORE");
         raft.servers.forEach(SimServer::kill);
         runFor(FaultSchedule.LONGEST_NS);
-        backup.apply(new RestoreTransaction(Set.of(), ByteString.copyFromUtf8("secret"), 0));
+        backup.apply(new RestoreTransaction(Set.of(), ByteString.copyFromUtf8("secret"), 0, false));
         checker.onRestored();
         restored = true;
         raft = group("restored", backup);
@@ -206,6 +207,12 @@ public final class FailoverRun {
 
     SimRaft raft() {
         return raft;
+    }
+
+    /** Whether a restore that hears half of the nodes could take this hold for intact. */
+    boolean seemsHeld(long hold) {
+        return 2 * nodes.stream().filter(node -> Holds.denies(node.holds(), hold)).count()
+                <= nodes.size();
     }
 
     private SimRows committedRows() {

@@ -47,6 +47,7 @@ final class SimAdmin {
         this.run = run;
         this.host = host;
         this.link = new SimLeaderLink(run, new SimPeer.Party(host, Role.ADMIN, _ -> {}), () -> {});
+        var _ = new SimBackups(run, host, link);
         later(this::step);
     }
 
@@ -77,7 +78,7 @@ final class SimAdmin {
 
     private static Stream<Integer> snapshots(Tables tables) {
         return tables.snapshots().all().stream()
-                .filter(row -> !row.deleting())
+                .filter(SnapshotRow::isVisible)
                 .map(SnapshotRow::number);
     }
 

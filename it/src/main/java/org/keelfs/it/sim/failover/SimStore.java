@@ -10,6 +10,7 @@ import java.util.function.Consumer;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.security.tls.Role;
+import org.keelfs.wire.proto.BackupProto.HoldList;
 import org.keelfs.wire.proto.MetadataProto.ChunkReportReply;
 import org.keelfs.wire.proto.MetadataProto.ChunkReportRequest;
 import org.keelfs.wire.proto.MetadataProto.DropChunk;
@@ -63,6 +64,11 @@ final class SimStore {
         return registration.getLastNode();
     }
 
+    /** The holds in the stored mark. */
+    HoldList holds() {
+        return registration.getMark().getHolds();
+    }
+
     private <M> void call(RpcMethod method, MessageLite body, Class<M> type, Consumer<M> onReply) {
         link.call(method, body, type, TIMEOUT_MS, onReply, _ -> {});
     }
@@ -102,6 +108,7 @@ final class SimStore {
                         .setTotalBytes(BYTES)
                         .setFreeBytes(BYTES)
                         .addAllDropped(dropped)
+                        .setStoredHolds(holds())
                         .build();
         call(
                 RpcMethod.HEARTBEAT,

@@ -10,7 +10,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.FsException;
 import org.keelfs.base.SerialExecutor;
 import org.keelfs.lease.LeaseTableConfig;
 import org.keelfs.lock.LockTableConfig;
@@ -19,16 +21,19 @@ import org.keelfs.metadata.audit.AuditLog;
 import org.keelfs.metadata.join.IssuedCertificates;
 import org.keelfs.metadata.log.MetadataGroup;
 import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.restore.BackupHolds;
 import org.keelfs.metadata.service.ServerDisk;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.register.Digest;
 import org.keelfs.rpc.RpcClient;
+import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.NodeRow;
 import org.keelfs.security.capability.CapabilityKeys;
 import org.keelfs.security.tls.Role;
+import org.keelfs.wire.proto.BackupProto.BackupHold;
 import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
 import org.keelfs.wire.proto.MetadataProto.MemberStatus;
 import org.keelfs.wire.proto.MetadataProto.MoveChunkRequest;
@@ -54,6 +59,7 @@ final class SimTerm implements RpcHandler, MetadataGroup {
     private final List<Runnable> ticks = new ArrayList<>();
     private FailoverRules.@Nullable Services services;
     private @Nullable RpcHandler handler;
+    private @Nullable BackupHolds holds;
     private boolean ended;
 
     SimTerm(FailoverRun run, SimServer server, SimLog log) {
@@ -99,7 +105,8 @@ final class SimTerm implements RpcHandler, MetadataGroup {
                                 HEARTBEAT_NS,
                                 NEVER_MS,
                                 NEVER_MS,
-                                0),
+                                0,
+                                new BackupHolds.Policy(1, 0)),
                         new TermServices.Environment(
                                 this,
                                 DISK,
@@ -117,6 +124,7 @@ final class SimTerm implements RpcHandler, MetadataGroup {
                         sessions,
                         new AuditLog(context.log(), context.clock(), AUDIT_BYTES, () -> false));
         ticks.addAll(wired.ticks());
+        holds = wired.holds();
         return new FailoverRules.Services(
                 wired.handler(),
                 context.log(),
@@ -195,6 +203,40 @@ final class SimTerm implements RpcHandler, MetadataGroup {
                         task.run();
                     }
                 });
+    }
+
+    /**
+     * Makes a hold and a checkpoint, as {@code Checkpoints} does. Nothing is passed on after a
+     * failure.
+     */
+    void backUp(BiConsumer<BackupHold, SimRows> onCopied) {
+        execute(
+                () -> {
+                    try {
+                        var _ =
+                                Objects.requireNonNull(holds)
+                                        .create(true, durable -> checkpoint(durable, onCopied));
+                    } catch (RpcException | FsException e) {
+                        run.trace("no backup: %s", e.getMessage());
+                    }
+                });
+    }
+
+    private CompletableFuture<BackupHold> checkpoint(
+            CompletableFuture<BackupHold> durable, BiConsumer<BackupHold, SimRows> onCopied) {
+        var copied =
+                durable.thenApplyAsync(
+                        hold -> {
+                            if (!ended) {
+                                onCopied.accept(hold, server.rows().copy());
+                            }
+                            return hold;
+                        },
+                        task -> server.host.after(run.scheduler.between(MS, 200 * MS), task));
+        if (run.rules.pausesForCheckpoint()) {
+            serial.pauseUntil(copied);
+        }
+        return copied;
     }
 
     private void onFailure(Throwable failure) {

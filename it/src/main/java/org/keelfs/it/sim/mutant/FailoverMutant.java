@@ -90,6 +90,22 @@ public enum FailoverMutant {
             FailoverPromise.ADMIN_CHANGES_STAY,
             FailoverFault.CUT_SERVER_FROM_PEERS,
             () -> LogMutants.answeringEarly("ChangePeopleTransaction")),
+    CHECKPOINT_IS_LATE(
+            FailoverPromise.BACKUPS_ARE_EXACT,
+            FailoverFault.KILL_SERVER,
+            BackupMutants.CheckpointIsLate::new),
+    RESTORE_DROPS_THE_HELD_SNAPSHOTS(
+            FailoverPromise.BACKUPS_ARE_EXACT,
+            FailoverFault.KILL_SERVER,
+            BackupMutants.RestoreDropsSnapshots::new),
+    RELEASES_BEFORE_THE_CONFIRMATION(
+            FailoverPromise.BACKUPS_ARE_EXACT,
+            FailoverFault.KILL_SERVER,
+            BackupMutants::releasingBeforeConfirmation),
+    RELEASES_BEFORE_THE_MARK(
+            FailoverPromise.BACKUPS_ARE_EXACT,
+            FailoverFault.KILL_SERVER,
+            BackupMutants::releasingBeforeMark),
     NO_STAMP_FOR_A_LAYOUT(
             NO_LATE_CHANGE_OVER_ANOTHER,
             null,
@@ -145,7 +161,10 @@ public enum FailoverMutant {
             return FailoverOptions.withSuspensions(seed);
         }
         var plain = FailoverOptions.of(seed, favourite);
-        return broken == FailoverPromise.ADMIN_CHANGES_STAY ? plain.withAdmin() : plain;
+        return broken == FailoverPromise.ADMIN_CHANGES_STAY
+                        || broken == FailoverPromise.BACKUPS_ARE_EXACT
+                ? plain.withAdmin()
+                : plain;
     }
 
     /** The rules for one run. */

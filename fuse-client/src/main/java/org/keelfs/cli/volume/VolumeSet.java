@@ -1,0 +1,138 @@
+package org.keelfs.cli.volume;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.concurrent.Callable;
+import org.keelfs.base.Plural;
+import org.keelfs.base.Poll;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.TerminalLine;
+import org.keelfs.cli.session.AdminConnection;
+import org.keelfs.cli.session.AdminOptions;
+import org.keelfs.report.ReplicationReport;
+import org.keelfs.rpc.Rpcs;
+import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.proto.MetadataProto.StatusReply;
+import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
+import org.keelfs.wire.proto.VolumesProto.VolumeReplication;
+import org.keelfs.wire.proto.VolumesProto.VolumeSetRequest;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The command {@code keelfs volume set}. */
+@Command(
+        name = "set",
+        footer = "%nExample: keelfs volume set main --replicas 3",
+        description = {
+            "Changes the number of replicas of a volume and its snapshots, while programs run. Packs keep their code.",
+            "The server goes on after Ctrl-C, and `keelfs status` shows the progress."
+        })
+final class VolumeSet implements Callable<Integer> {
+    private static final Duration POLL = Duration.ofMillis(500);
+
+    @Mixin AdminOptions admin = new AdminOptions();
+
+    @Parameters(paramLabel = "VOLUME", description = "Name of the volume.")
+    String name = "";
+
+    @Option(
+            names = "--replicas",
+            paramLabel = "R",
+            required = true,
+            description =
+                    "Replicas of each chunk, from 1 to 7. 3 survive one lost node, and 5 survive two.")
+    int replicas;
+
+    @Option(names = "--yes", description = "Do not ask before replicas are deleted.")
+    boolean yes;
+
+    @Option(
+            names = "--force",
+            description = "Add replicas although the free space seems too small.")
+    boolean force;
+
+    @Option(names = "--no-wait", description = "Do not wait for the end.")
+    boolean noWait;
+
+    @Override
+    public Integer call() throws Exception {
+        if (replicas < 1 || replicas > MessageLimits.REPLICAS_MAX) {
+            throw new CliException(
+                    ExitCode.USAGE, "--replicas takes 1 to " + MessageLimits.REPLICAS_MAX);
+        }
+        try (var server = admin.connect()) {
+            VolumeInfo volume = VolumeCommand.find(server, name);
+            if (replicas < volume.getReplicas() && !yes) {
+                confirm(volume);
+            }
+            var _ =
+                    server.callOrThrow(
+                            Rpcs.VOLUME_SET,
+                            VolumeSetRequest.newBuilder()
+                                    .setName(name)
+                                    .setId(volume.getId())
+                                    .setReplicas(replicas)
+                                    .setOldReplicas(volume.getReplicas())
+                                    .setForce(force)
+                                    .build());
+            if (replicas != volume.getReplicas()) {
+                System.err.printf(
+                        "the volume %s changes to %s; this goes on without this command%n",
+                        name, Plural.of(replicas, "replica"));
+            }
+            if (!noWait) {
+                follow(server);
+                int now = VolumeCommand.find(server, name).getReplicas();
+                if (now != replicas) {
+                    throw new CliException(
+                            ExitCode.FAILURE,
+                            "another command has set " + Plural.of(now, "replica"));
+                }
+                System.err.printf(
+                        "the volume %s has %s, and survives %s%n",
+                        name, Plural.of(replicas, "replica"), losses(replicas));
+            }
+        }
+        return ExitCode.OK;
+    }
+
+    private static String losses(int replicas) {
+        int nodes = (replicas - 1) / 2;
+        return nodes == 0 ? "no lost node" : Plural.of(nodes, "lost node");
+    }
+
+    private void confirm(VolumeInfo volume) throws IOException {
+        System.err.printf(
+                "the volume %s has %d replicas, and would survive %s; type its name to delete replicas:%n",
+                name, volume.getReplicas(), losses(replicas));
+        VolumeRemove.requireTyped(name, "nothing is changed");
+    }
+
+    private void follow(AdminConnection server) throws InterruptedException {
+        var line = new TerminalLine();
+        String told = "";
+        while (true) {
+            StatusReply status = server.status();
+            VolumeReplication volume =
+                    status.getReplicationList().stream()
+                            .filter(each -> each.getName().equals(name) && each.getResizing())
+                            .findAny()
+                            .orElse(null);
+            if (volume == null) {
+                line.show("");
+                return;
+            }
+            String obstacle = ReplicationReport.obstacle(status, volume);
+            if (!obstacle.isEmpty() && !obstacle.equals(told)) {
+                line.show("");
+                System.err.println("waiting: " + obstacle);
+                told = obstacle;
+            }
+            line.show(volume.getChunks() - volume.getChunksLeft(), volume.getChunks(), "chunks");
+            Poll.pause(POLL);
+        }
+    }
+}

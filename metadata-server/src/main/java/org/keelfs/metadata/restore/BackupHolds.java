@@ -1,0 +1,247 @@
+package org.keelfs.metadata.restore;
+
+import java.util.Collections;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.UnaryOperator;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Plural;
+import org.keelfs.layout.Epochs;
+import org.keelfs.metadata.log.CallAnswers;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.snapshot.SnapshotDeletions;
+import org.keelfs.metadata.snapshot.SnapshotMaker;
+import org.keelfs.namespace.Restores;
+import org.keelfs.rpc.RpcException;
+import org.keelfs.rpc.RpcRoutes;
+import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
+import org.keelfs.wire.proto.BackupProto.BackupHold;
+import org.keelfs.wire.proto.BackupProto.BackupHold.State;
+import org.keelfs.wire.proto.BackupProto.BackupHoldReply;
+import org.keelfs.wire.proto.BackupProto.BackupHoldRequest;
+import org.keelfs.wire.proto.BackupProto.BackupState;
+import org.keelfs.wire.proto.BackupProto.BackupStatus;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Makes and releases the holds of backups (docs/design/backups.md). The next leader continues from
+ * the tables. Confined to the service's executor.
+ */
+public final class BackupHolds {
+    private static final Logger LOG = LoggerFactory.getLogger(BackupHolds.class);
+
+    /** Also those whose release waits for nodes. A mark has room for twice as many. */
+    private static final int HOLDS_MAX = 32;
+
+    private static final long LOOK_NS = TimeUnit.MILLISECONDS.toNanos(500);
+
+    /** Time for the space of one hold to come back, before the next one goes. */
+    private static final long SPACE_PAUSE_NS = TimeUnit.MINUTES.toNanos(1);
+
+    /** A timer that fails tries again much earlier. The failure of a removed host must end. */
+    private static final long FAILURE_SHOWN_MS = TimeUnit.DAYS.toMillis(2);
+
+    /**
+     * @param count the newest backups that are held
+     * @param alertAfterMs age at which a nightly backup is overdue; 0: never
+     */
+    public record Policy(int count, long alertAfterMs) {}
+
+    private final ServiceContext context;
+    private final MetadataLog log;
+    private final Policy policy;
+    private final SnapshotMaker maker;
+    private final SnapshotDeletions deletions;
+    private final LogMarks marks;
+    private final Epochs epochs;
+    private final HeldSpace space;
+    private long lookedNs;
+    private long releasedNs;
+
+    /** The state at the last search for snapshots without a hold. */
+    private BackupState swept = BackupState.getDefaultInstance();
+
+    public BackupHolds(
+            ServiceContext context,
+            Policy policy,
+            SnapshotMaker maker,
+            SnapshotDeletions deletions,
+            LogMarks marks,
+            Epochs epochs,
+            HeldSpace space) {
+        this.context = context;
+        this.log = context.log();
+        this.policy = policy;
+        this.maker = maker;
+        this.deletions = deletions;
+        this.marks = marks;
+        this.epochs = epochs;
+        this.space = space;
+        this.lookedNs = context.clock().nanoTime();
+        this.releasedNs = lookedNs - SPACE_PAUSE_NS;
+    }
+
+    /** Adds the call that this service answers. */
+    public void addTo(RpcRoutes routes) {
+        routes.add(
+                Rpcs.BACKUP_HOLD,
+                (rpc, request) -> CallAnswers.send(rpc, change(rpc.callerName(), request)));
+    }
+
+    private long nowMs() {
+        return context.clock().wallNs() / 1_000_000;
+    }
+
+    /**
+     * Makes a hold.
+     *
+     * @param waits see {@link SnapshotMaker#createAll}
+     * @param checkpoint runs in the task of the hold's record, and gets the end of its sync. It
+     *     copies the database after that end, before the executor runs another task
+     * @throws FsException with the reason why this backup gets no hold
+     * @throws RpcException BUSY if it may get one soon
+     */
+    public CompletableFuture<BackupHold> create(
+            boolean waits, UnaryOperator<CompletableFuture<BackupHold>> checkpoint) {
+        FsException.require(policy.count() > 0, Errno.EPERM, "the setting backup-holds is 0");
+        FsException.require(
+                !log.read(Restores::isPending), Errno.EPERM, "a restore is not accepted yet");
+        FsException.require(
+                !marks.areMostOld(), Errno.EPERM, "most storage nodes are not upgraded yet");
+        FsException.require(
+                log.read(Holds::state).getHoldsCount() < HOLDS_MAX,
+                Errno.EPERM,
+                "most storage nodes are down");
+        FsException.require(
+                pressure() != HeldSpace.Pressure.FULL,
+                Errno.ENOSPC,
+                "the cluster is too full to hold its chunks");
+        return maker.createAll(
+                waits,
+                yielded ->
+                        checkpoint.apply(
+                                log.submitSynced(
+                                        new CreateHoldTransaction(
+                                                epochs.draw(), yielded, nowMs()))));
+    }
+
+    private HeldSpace.Pressure pressure() {
+        return marks.hasHeardAll() ? space.pressure() : HeldSpace.Pressure.NONE;
+    }
+
+    private CompletableFuture<BackupHoldReply> change(String caller, BackupHoldRequest request) {
+        BackupState state = log.read(Holds::state);
+        BackupHold.Builder backup = request.getConfirm().toBuilder();
+        if (backup.getId() != 0 && Holds.denies(Holds.list(state), backup.getId())) {
+            backup.setInexact("its hold was released before the file was stored");
+        }
+        if (request.hasRelease() && log.read(Restores::isPending)) {
+            throw new RpcException(RpcStatus.REFUSED, "a restore is not accepted yet");
+        }
+        HoldStep step =
+                switch (request.getActionCase()) {
+                    case CONFIRM ->
+                            new HoldStep.Confirm(backup.build(), caller, request.getNightly());
+                    case FAIL -> new HoldStep.Fail(request.getFail(), caller, nowMs());
+                    case RELEASE ->
+                            new HoldStep.BeginRelease(Holds.list(state).getIdsList(), false);
+                    case ACTION_NOT_SET ->
+                            throw new RpcException(RpcStatus.REFUSED, "the request has no action");
+                };
+        return log.submitSynced(step)
+                .thenApply(
+                        _ -> BackupHoldReply.newBuilder().setInexact(backup.getInexact()).build());
+    }
+
+    /** Called ten times a second. */
+    public void tick() {
+        long nowNs = context.clock().nanoTime();
+        if (nowNs - lookedNs < LOOK_NS || !marks.hasHeardMost()) {
+            return;
+        }
+        lookedNs = nowNs;
+        BackupState state = log.read(Holds::state);
+        if (state.getHoldsCount() > 0 && !log.read(Restores::isPending)) {
+            release(Holds.expired(state, policy.count(), nowMs()), false);
+            release(forSpace(state, nowNs), true);
+        }
+        List<Long> denied =
+                Holds.ids(state, State.RELEASING).stream().filter(marks::doMostDeny).toList();
+        if (!denied.isEmpty()) {
+            var _ = log.submit(new HoldStep.EndRelease(denied));
+        }
+        sweep();
+    }
+
+    private List<Long> forSpace(BackupState state, long nowNs) {
+        List<Long> confirmed = Holds.ids(state, State.CONFIRMED);
+        return switch (pressure()) {
+            case NONE -> List.of();
+            case LOW ->
+                    confirmed.size() > 1 && nowNs - releasedNs >= SPACE_PAUSE_NS
+                            ? confirmed.subList(0, 1)
+                            : List.of();
+            case FULL -> Holds.list(state).getIdsList();
+        };
+    }
+
+    private void release(List<Long> holds, boolean forSpace) {
+        if (!holds.isEmpty()) {
+            LOG.info(
+                    "Releasing the chunks of {}{}",
+                    Plural.of(holds.size(), "backup"),
+                    forSpace ? " for lack of space" : "");
+            releasedNs = context.clock().nanoTime();
+            var _ = log.submit(new HoldStep.BeginRelease(holds, forSpace));
+        }
+    }
+
+    /**
+     * The snapshots of a pending restore stay without their hold too: they protect the chunks of
+     * later backups.
+     */
+    private void sweep() {
+        BackupState state = log.read(Holds::state);
+        Set<Long> needed = new TreeSet<>(List.of(state.getRestore().getHold()));
+        state.getHoldsList().forEach(hold -> needed.add(hold.getId()));
+        if (!state.equals(swept)) {
+            swept = state;
+            log.read(tables -> tables.snapshots().all()).stream()
+                    .filter(row -> row.isHeld() && Collections.disjoint(row.holds(), needed))
+                    .forEach(deletions::release);
+        }
+    }
+
+    /** The part of the status about backups. */
+    public BackupStatus status() {
+        BackupState state = log.read(Holds::state);
+        var status =
+                BackupStatus.newBuilder()
+                        .setHolds(Holds.ids(state, State.CONFIRMED).size())
+                        .setHeldBytes(state.getHoldsCount() == 0 ? 0 : space.heldBytes())
+                        .setReleasedForSpace(state.getReleasedForSpace());
+        if (state.hasLast()) {
+            long ageMs = Math.max(0, nowMs() - state.getLast().getCreatedMs());
+            status.setAgeMs(ageMs)
+                    .setOverdue(
+                            state.getNightly()
+                                    && policy.alertAfterMs() > 0
+                                    && ageMs > policy.alertAfterMs())
+                    .setInexact(policy.count() > 0 ? state.getLast().getInexact() : "");
+        }
+        if (!state.getFailure().isEmpty() && nowMs() - state.getFailedMs() < FAILURE_SHOWN_MS) {
+            status.setFailure(state.getFailedBy() + " has failed: " + state.getFailure());
+        }
+        if (state.hasRestore()) {
+            status.setRestore(state.getRestore());
+        }
+        return status.build();
+    }
+}

@@ -1,0 +1,58 @@
+package org.keelfs.metadata.restore;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import org.keelfs.metadata.log.Transaction;
+import org.keelfs.model.InodeId;
+import org.keelfs.schema.SnapshotRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeRow;
+import org.keelfs.wire.proto.BackupProto.BackupHold;
+
+/**
+ * Adds a hidden snapshot to each volume, and answers their hold.
+ *
+ * @param id above that of each earlier hold
+ * @param yielded the volumes whose writers have all yielded
+ */
+public record CreateHoldTransaction(long id, Set<Integer> yielded, long nowMs)
+        implements Transaction<BackupHold> {
+    /** Volumes in a message. */
+    private static final int NAMED_MAX = 3;
+
+    @Override
+    public BackupHold apply(Tables tables) {
+        var hold = BackupHold.newBuilder().setId(id).setCreatedMs(nowMs);
+        List<String> written = new ArrayList<>();
+        for (VolumeRow volume : tables.volumes()) {
+            int number = tables.snapshots().drawNumbers(volume.id(), 1);
+            if (number <= InodeId.SNAPSHOT_MAX) {
+                tables.snapshots()
+                        .add(
+                                new SnapshotRow(
+                                        volume.id(),
+                                        number,
+                                        "",
+                                        nowMs,
+                                        false,
+                                        false,
+                                        new byte[0],
+                                        List.of(id)));
+            } else {
+                hold.setInexact("volume " + volume.name() + " has used all numbers of snapshots");
+            }
+            if (!yielded.contains(volume.id())) {
+                written.add(volume.name());
+            }
+        }
+        if (hold.getInexact().isEmpty() && !written.isEmpty()) {
+            hold.setInexact(
+                    "a client did not answer during the backup, so its open files may have later bytes, in volume "
+                            + String.join(", ", written.stream().limit(NAMED_MAX).toList())
+                            + (written.size() > NAMED_MAX ? " and others" : ""));
+        }
+        boolean _ = Holds.change(tables, state -> state.addHolds(hold).setLastHold(id));
+        return hold.build();
+    }
+}

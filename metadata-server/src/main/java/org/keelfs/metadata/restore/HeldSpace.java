@@ -1,0 +1,120 @@
+package org.keelfs.metadata.restore;
+
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.nodes.NodeTable;
+import org.keelfs.metadata.placement.PlaceableSpace;
+import org.keelfs.namespace.VolumeRemovals;
+import org.keelfs.schema.QuotaAccount;
+import org.keelfs.schema.RemovedVolumeRow;
+import org.keelfs.schema.SnapshotRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeRow;
+
+/**
+ * Knows how much space backups hold, and whether programs need it. Confined to the service's
+ * executor.
+ */
+public final class HeldSpace {
+    /** Below this free share, only the newest backup is held. */
+    private static final double LOW_SHARE = 0.10;
+
+    /** Below this one, none is. Space needs some heartbeats to come back, and programs write on. */
+    private static final double FULL_SHARE = 0.02;
+
+    /** A count takes a hundredth of one thread at most. */
+    private static final int PAUSE_FACTOR = 100;
+
+    private static final long PAUSE_NS = TimeUnit.SECONDS.toNanos(2);
+
+    /** The need for space. */
+    enum Pressure {
+        NONE,
+        LOW,
+        FULL
+    }
+
+    private final ServiceContext context;
+    private final NodeTable nodes;
+    private final BooleanSupplier isMetadataFull;
+    private final Executor readers;
+    private long heldBytes;
+    private long dueNs;
+    private boolean isCounting;
+
+    /**
+     * @param readers runs the scans of layers
+     */
+    public HeldSpace(
+            ServiceContext context,
+            NodeTable nodes,
+            BooleanSupplier isMetadataFull,
+            Executor readers) {
+        this.context = context;
+        this.nodes = nodes;
+        this.isMetadataFull = isMetadataFull;
+        this.readers = readers;
+        this.dueNs = context.clock().nanoTime();
+    }
+
+    Pressure pressure() {
+        int replicas =
+                context.log().read(Tables::volumes).stream()
+                        .mapToInt(VolumeRow::replicas)
+                        .max()
+                        .orElse(1);
+        long nowNs = context.clock().nanoTime();
+        double free =
+                PlaceableSpace.freeShare(
+                        nodes.candidates(nowNs), replicas, nodes.placeableBytes(replicas, nowNs));
+        if (free < FULL_SHARE || isMetadataFull.getAsBoolean()) {
+            return Pressure.FULL;
+        }
+        return free < LOW_SHARE ? Pressure.LOW : Pressure.NONE;
+    }
+
+    /** The last count of the bytes of files. Begins the next count if that is due. */
+    long heldBytes() {
+        long beganNs = context.clock().nanoTime();
+        if (!isCounting && beganNs - dueNs >= 0) {
+            isCounting = true;
+            var _ =
+                    CompletableFuture.supplyAsync(
+                                    () -> context.log().readCommitted(HeldSpace::count), readers)
+                            .whenCompleteAsync(
+                                    (bytes, failure) -> {
+                                        isCounting = false;
+                                        heldBytes = failure == null ? bytes : heldBytes;
+                                        dueNs =
+                                                beganNs
+                                                        + Math.max(
+                                                                PAUSE_NS,
+                                                                PAUSE_FACTOR
+                                                                        * (context.clock()
+                                                                                        .nanoTime()
+                                                                                - beganNs));
+                                    },
+                                    context.executor());
+        }
+        return heldBytes;
+    }
+
+    private static long count(Tables tables) {
+        long bytes =
+                tables.snapshots().all().stream()
+                        .filter(SnapshotRow::isHeld)
+                        .mapToLong(tables.snapshots()::heldBytes)
+                        .sum();
+        for (RemovedVolumeRow removed : tables.removedVolumes().all()) {
+            int volume = removed.volume().id();
+            bytes +=
+                    VolumeRemovals.isHeld(tables, volume)
+                            ? tables.usage().sum(QuotaAccount.ofVolume(volume)).capped().bytes()
+                            : 0;
+        }
+        return bytes;
+    }
+}
