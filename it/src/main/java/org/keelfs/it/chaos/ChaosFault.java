@@ -114,6 +114,30 @@ enum ChaosFault {
         }
     },
 
+    REPLICAS("the volume goes to five replicas and back, and a node is killed each time") {
+        @Override
+        void inject(ChaosCluster cluster, Choice choice) {
+            for (String replicas : List.of("5", "3")) {
+                cluster.note("the volume changes to " + replicas + " replicas");
+                var _ =
+                        cluster.admin(
+                                "volume",
+                                "set",
+                                "main",
+                                "--replicas",
+                                replicas,
+                                "--yes",
+                                "--no-wait");
+                cluster.restart(choice.node());
+                var _ =
+                        cluster.await(
+                                "the number of replicas has not changed",
+                                status -> status.replication().isEmpty());
+                cluster.awaitHealed();
+            }
+        }
+    },
+
     FAILOVER("the leading metadata server is killed, and starts after the failover") {
         @Override
         void inject(ChaosCluster cluster, Choice choice) {

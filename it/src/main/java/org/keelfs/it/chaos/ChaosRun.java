@@ -92,7 +92,8 @@ final class ChaosRun {
                         new SqliteWorkload(),
                         new LogWorkload(),
                         new PackWorkload(Duration.ofSeconds(8)),
-                        new SnapshotWorkload(directory))
+                        new SnapshotWorkload(directory),
+                        new BackupWorkload(cluster, directory))
                 .forEach(workload -> jobs.add(new ChaosJob(workload, ChaosVolume.main(cluster))));
         new SlowDisks(cluster).install();
         if (features == null) {

@@ -249,7 +249,12 @@ public final class SimCluster {
 
     /** A set of living nodes. */
     ReplicaSet place() {
-        return SimHealing.choose(this, living(), options.replicas);
+        return SimHealing.choose(
+                this,
+                living(),
+                options.resizes
+                        ? 1 + scheduler.below(Math.min(5, living().size()))
+                        : options.replicas);
     }
 
     /** Whether a node of a set in effect is gone for good. */

@@ -3,6 +3,8 @@ package org.keelfs.it.sim;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
+import org.keelfs.base.Invariant;
+import org.keelfs.metadata.heal.Reseal;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
@@ -151,7 +153,12 @@ final class SimHealing {
         boolean opens = fresh.origin() != null;
         if (!grant.set().equals(from)) {
             return cluster.rules.setChange(
-                    new SealPlan(grant, from, fresh.hint(), cluster.times()));
+                    new SealPlan(
+                            grant,
+                            from,
+                            Reseal.resize(from, grant.set()).whole(),
+                            fresh.hint(),
+                            cluster.times()));
         }
         SealPlan plan =
                 cluster.healed()
@@ -167,6 +174,15 @@ final class SimHealing {
             ReplicaSet to,
             SealOutcome.Sealed opened,
             Runnable end) {
+        Invariant.check(
+                to.size() >= from.size() || opened.sealed().containsAll(to.nodes()),
+                "all members of the smaller set %s are sealed",
+                to);
+        if (cluster.rules.dropsBeforeCommit()) {
+            from.nodes().stream()
+                    .filter(node -> !to.contains(node))
+                    .forEach(node -> cluster.metadata.order(node, row.id(), opened.epoch(), true));
+        }
         boolean late = !cluster.healed() && cluster.scheduler.chance(25);
         cluster.scheduler.after(
                 cluster.scheduler.between(0, late ? LATE_COMMIT_NS : COMMIT_MAX_NS),

@@ -64,6 +64,9 @@ public final class SimOptions {
     public int clientCrashPercent;
     public int setChangePercent;
 
+    /** Whether each new replica set has 1 to 5 members. No store may be lost then. */
+    public boolean resizes;
+
     /** The chunk is cloned, and copied for its next writer (decision 0070). */
     public int copyPercent;
 

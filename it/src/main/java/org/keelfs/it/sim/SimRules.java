@@ -179,6 +179,11 @@ public class SimRules {
         return new SealRound(plan);
     }
 
+    /** Whether the nodes that leave a set get their order before its commit. */
+    public boolean dropsBeforeCommit() {
+        return false;
+    }
+
     // ---- packs ----
 
     public PackRules packRules() {

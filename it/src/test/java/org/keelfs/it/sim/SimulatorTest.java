@@ -35,6 +35,7 @@ class SimulatorTest {
         "NONE, 200",
         "NONE_WITH_PACKS, 20",
         "NONE_WITH_SNAPSHOTS, 20",
+        "NONE_WITH_RESIZES, 20",
         "NONE_WITH_PACKS_AND_SNAPSHOTS, 10"
     })
     void theFirstSeedsAreLinearizable(Mutant scenario, int seeds) {

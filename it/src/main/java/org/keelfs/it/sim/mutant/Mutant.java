@@ -241,6 +241,29 @@ public enum Mutant {
                 o.shared = true;
                 o.clientCrashPercent = 20;
             }),
+    /** Nothing is broken, and the number of replicas changes beside snapshots. */
+    NONE_WITH_RESIZES(
+            SimRules::new,
+            o -> {
+                o.addSnapshots();
+                o.resizes = true;
+                o.setChangePercent = 40;
+                o.spareNodes = 2;
+                o.wipePercent = 0;
+                o.damagePercent = 0;
+                o.oldCopyPercent = 0;
+                o.pullPercent = 0;
+            }),
+    PROMISES_COUNTED_BY_THE_NEW_SIZE(ResizeMutants.CountsByNewSize::new, Mutant::resizes),
+    JOINING_NODES_VOTE(ResizeMutants.JoiningNodesVote::new, Mutant::resizes),
+    SURVIVOR_GETS_NO_INSTALL(ResizeMutants.LeavesSurvivorBehind::new, Mutant::resizes),
+    DROPPED_BEFORE_THE_COMMIT(ResizeMutants.DropsBeforeCommit::new, Mutant::resizes),
+    ORIGIN_CHANGES_UNDER_A_COPY(
+            ResizeMutants.MovesOrigin::new,
+            o -> {
+                copies(o);
+                resizes(o);
+            }),
     /** Nothing is broken, and writers keep their capabilities. */
     NONE_WITH_FORMER_WRITERS(SimRules::new, Mutant::formerWriters),
     NODE_SEALS_ONE_PEER(ServerMutants.NodeSealsPeer::new, o -> o.pullPercent = 50),
@@ -370,6 +393,12 @@ public enum Mutant {
         losses(o);
         o.setChangePercent = 60;
         o.spareNodes = 3;
+    }
+
+    private static void resizes(SimOptions o) {
+        setChanges(o);
+        o.resizes = true;
+        o.crashPercent = 10;
     }
 
     private static void truncations(SimOptions o) {
