@@ -164,6 +164,9 @@ public final class MessageLimits {
     /** Throttled holders of one answer to STATUS. */
     public static final int THROTTLED_MAX = 64;
 
+    /** Volumes whose replication the status shows. */
+    public static final int REPLICATIONS_MAX = 512;
+
     /** Bytes of a packed diagnosis. A thousand threads and a long log have 300 kB. */
     public static final int DIAGNOSIS_BYTES_MAX = 3 << 20;
 

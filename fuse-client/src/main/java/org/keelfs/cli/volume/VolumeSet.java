@@ -120,8 +120,13 @@ final class VolumeSet implements Callable<Integer> {
                     status.getReplicationList().stream()
                             .filter(each -> each.getName().equals(name) && each.getResizing())
                             .findAny()
-                            .orElse(null);
-            if (volume == null) {
+                            .orElse(VolumeReplication.getDefaultInstance());
+            boolean isCut =
+                    status.getReplicationList().stream()
+                                    .filter(VolumeReplication::getResizing)
+                                    .count()
+                            == MessageLimits.REPLICATIONS_MAX;
+            if (!volume.getResizing() && !isCut) {
                 line.show("");
                 return;
             }

@@ -187,8 +187,8 @@ final class FindingPaths {
             if (names.isEmpty()) {
                 return at + path.toString();
             }
-            path.insert(0, "/" + names.getFirst().name());
-            at = names.getFirst().directory();
+            path.insert(0, "/" + names.getLast().name());
+            at = names.getLast().directory();
         }
         return "..." + path;
     }

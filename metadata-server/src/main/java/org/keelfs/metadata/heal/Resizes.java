@@ -1,6 +1,7 @@
 package org.keelfs.metadata.heal;
 
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -20,6 +21,7 @@ import org.keelfs.namespace.Restores;
 import org.keelfs.schema.ChunkRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeRow;
+import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.VolumesProto.VolumeReplication;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -36,6 +38,9 @@ public final class Resizes {
 
     /** Passes take a fifth of one thread at most. */
     private static final int PAUSE_FACTOR = 5;
+
+    /** The status has no room for more. */
+    private static final int OBSTACLES_MAX = 20;
 
     private final ServiceContext context;
     private final NodeTable nodes;
@@ -193,6 +198,7 @@ public final class Resizes {
         boolean hasNodes =
                 nodes.candidates(context.clock().nanoTime()).size() >= VolumeRow.SAFE_REPLICAS;
         List<VolumeReplication> all = new ArrayList<>();
+        int obstacles = 0;
         for (VolumeRow volume : context.log().read(Tables::volumes)) {
             var one =
                     VolumeReplication.newBuilder()
@@ -202,12 +208,17 @@ public final class Resizes {
                             .setFragile(hasNodes && volume.replicas() < VolumeRow.SAFE_REPLICAS)
                             .setIntended(volume.replicasChosen() || volume.isPrivate());
             if (passOf(volume) instanceof ResizePass pass) {
-                one.setChunks(pass.chunks).setChunksLeft(pass.left).setObstacle(pass.obstacle);
+                one.setChunks(pass.chunks)
+                        .setChunksLeft(pass.left)
+                        .setObstacle(obstacles++ < OBSTACLES_MAX ? pass.obstacle : "");
             }
             if (one.getResizing() || one.getFragile()) {
                 all.add(one.build());
             }
         }
-        return all;
+        return all.stream()
+                .sorted(Comparator.comparing(each -> !each.getResizing()))
+                .limit(MessageLimits.REPLICATIONS_MAX)
+                .toList();
     }
 }

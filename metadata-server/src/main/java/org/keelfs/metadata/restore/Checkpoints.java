@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -15,6 +16,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FileTrees;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
+import org.keelfs.base.Poll;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
@@ -147,7 +149,7 @@ public final class Checkpoints {
                             : new IllegalStateException(why);
                 }
             }
-            TimeUnit.MILLISECONDS.sleep(RETRY_MS);
+            Poll.pause(Duration.ofMillis(RETRY_MS));
         }
     }
 

@@ -284,7 +284,7 @@ final class TableCheckTest {
         String both =
                 String.join(
                         ", ", new FindingPaths(tables, List.of(unusable), _ -> {}).of(unusable));
-        assertEquals("v:/dir/file, v:/dir/clone", both);
+        assertEquals("v:/dir/file, v:/link, v:/dir/clone", both);
         var row = tables.chunk(chunk(0));
         assertNotNull(row);
         tables.putChunk(row.withReferences(1));
