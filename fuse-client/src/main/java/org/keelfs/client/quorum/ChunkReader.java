@@ -7,6 +7,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -95,6 +96,9 @@ final class ChunkReader {
         /** Another read of the chunk has just failed, so this one gets little time. */
         private boolean isShort;
 
+        /** Each replica has a bad sector in the run, but perhaps not the same one. */
+        private boolean isBySector;
+
         RunRead(OpenChunk chunk, SectorRun run, List<NodeId> avoid, Reopener reopener) {
             this.chunk = chunk;
             this.run = run;
@@ -112,7 +116,7 @@ final class ChunkReader {
                         repair.catchUp(chunk);
                         again("the replicas that have all of it are damaged");
                     }
-                    case ReadPlan.Ask(var parts) -> ask(parts);
+                    case ReadPlan.Ask(var parts) -> ask(isBySector ? sectorsOf(parts) : parts);
                     case ReadPlan.Settle(var unsettled) -> settle(unsettled);
                     case ReadPlan.NoSource(var part) -> {
                         repair.catchUp(chunk);
@@ -164,6 +168,19 @@ final class ChunkReader {
             synchronized (now) {
                 return now.session().readPlan(run);
             }
+        }
+
+        private static List<ReadPlan.RunPart> sectorsOf(List<ReadPlan.RunPart> parts) {
+            return parts.stream()
+                    .flatMap(
+                            part ->
+                                    IntStream.range(part.run().first(), part.run().end())
+                                            .mapToObj(
+                                                    sector ->
+                                                            new ReadPlan.RunPart(
+                                                                    new SectorRun(sector, 1),
+                                                                    part.sources())))
+                    .toList();
         }
 
         private void ask(List<ReadPlan.RunPart> parts) {
@@ -256,13 +273,7 @@ final class ChunkReader {
                         return false;
                     }
                     case ReadOutcome.NoSource(var damaged) -> {
-                        onDamaged(damaged);
-                        repair.catchUp(chunk);
-                        if (!damaged.isEmpty() && opener.isAttemptOver(deadlineNs)) {
-                            fail("no replica can read it");
-                        } else {
-                            again("no replica can read it");
-                        }
+                        onNoSource(damaged);
                         return false;
                     }
                     case StaleEpoch _ -> {
@@ -282,6 +293,25 @@ final class ChunkReader {
                 }
             }
             return result.complete(new ReadValues(source, values, drivers));
+        }
+
+        /**
+         * No repair brings back a sector that all replicas have lost, so its read does not wait.
+         */
+        private void onNoSource(List<NodeId> damaged) {
+            boolean isAtAll = damaged.containsAll(chunk.grant().set().nodes());
+            if (isAtAll && (isBySector || damaged.size() == 1)) {
+                fail("a sector is damaged on all replicas; see `keelfs fsck`");
+                return;
+            }
+            isBySector |= isAtAll;
+            onDamaged(damaged);
+            repair.catchUp(chunk);
+            if (!damaged.isEmpty() && opener.isAttemptOver(deadlineNs)) {
+                fail("no replica can read it");
+            } else {
+                again("no replica can read it");
+            }
         }
 
         private void onDamaged(List<NodeId> damaged) {

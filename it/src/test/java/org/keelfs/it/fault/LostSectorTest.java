@@ -35,11 +35,13 @@ final class LostSectorTest {
                     send() { admin snapshot create $1; admin export "$@" | admin import --volume copy ${IMPORT:-}; }
                     mkdir $A/dir; echo old >$A/dir/video; send mon
                     head -c 8M /dev/urandom >bytes; cp bytes $A/dir/video; sync $A/dir/video; ln $A/dir/video $A/link; seq 9 >$A/doc; rot node1 4000000
+                    exits 1 timeout 20 md5sum $B/link; says 'Input/output error'
                     exits 1 send tue --since mon; says 'import: .*dir/video: the export could not read'; cmp $A/doc $T/doc; is "$(<$T/dir/video)" old
                     mv $A/dir $A/moved; rm $A/link; seq 8 >$A/doc
                     exits 1 send wed --since tue; says 'moved/video: the export could not read'; says '1 entry is'; cmp $A/doc $T/doc
                     { admin export wed || true; } | tar -xO ./$N/doc | cmp - $A/doc
 
+                    up --nodes 3; admin volume set main --replicas 3; admin volume set copy --replicas 1; exits 1 timeout 20 md5sum $B/moved/video; says 'Input/output error'
                     ln $A/moved/video $A/again; sync $A; exits 8 admin fsck --deep
                     for path in /$N/moved/video /$N/again /.snapshots/tue/$N/ /.snapshots/wed/$N/moved/video; do says main:$path; done
                     admin fsck --repair --punch-holes; shows '^healthy'; admin fsck --deep
@@ -50,6 +52,17 @@ final class LostSectorTest {
                     truncate -s 4M stream; exits 1 admin import stream --volume copy; admin snapshot delete fri
                     rm -r $A/tree $A/doc2 $A/moved; echo file >$A/tree; ! send sat --since thu 2>said; says 'with --delete'
                     IMPORT=--delete send sun; diff -r $A $T; rm $A/z; send next --since sun; diff -r $A $T
+                    """);
+        }
+    }
+
+    @Test
+    void replicasWithDifferentBadSectorsGiveAllBytes() throws IOException {
+        try (var hosts = new HostScripts(Cluster.builder().nodes(3).mounts(2), directory)) {
+            hosts.run(
+                    """
+                    head -c 200k /dev/urandom >bytes; cp bytes $A/f; sync $A/f; shows '^healthy'
+                    for i in 1 2 3; do rot node$i ${i}2000; done; timeout 20 cmp bytes $B/f
                     """);
         }
     }
