@@ -58,9 +58,9 @@ final class ExactBackupTest {
                     alice put pass page --volume diary; exits 0 admin volume remove doomed --yes; says 'backups hold'
                     $KEELFS pki issue thief=client --pki $D/pki; admin cluster revoke thief --force
                     admin node drain node1; touch stop; wait $load; shows '1 backup holds [1-9].*MiB'; shows 'deleted chunks waiting 0'
-                    end TERM mount1 mount2; end KILL metadata{1,2,3} node2; rm -r $D/data/metadata{1,2,3} $D/data/node2 $D/pki/*.started
+                    end TERM mount1 mount2; end KILL metadata{1,2,3} node2 node3; rm -r $D/data/metadata{1,2,3} $D/data/node2 $D/pki/*.started
 
-                    admin metadata restore backup --accept; start metadata1
+                    admin metadata restore backup --accept; start node3; start metadata1
                     shows 'start node2, or give up'; admin node remove node2; shows '^healthy'
                     $KEELFS mount main $M --config $D/conf/mount1.yaml >>$D/log/mount1.log 2>&1 & disown; await "mountpoint -q $M"
                     model >after; diff before after >&2; a=$(<$M/load/a) b=$(<$M/load/b); ((first <= b && b <= a && a <= b + 1 && a <= last + 1))
@@ -116,6 +116,24 @@ final class ExactBackupTest {
 
                     fill new 60M; shows 'released their chunks for lack of space'; shows 'chunks 1, deleted chunks waiting 0'
                     await 'fill more 20M'; await '[ -z "$(ls $D/data/metadata1/backups-in-progress)" ]'
+                    """);
+        }
+    }
+
+    @Test
+    void aChunkWhoseLastReplicaIsStaleIsNotExact() throws IOException {
+        try (var hosts =
+                new HostScripts(
+                        Cluster.builder().nodes(3).mounts(2).setting("heartbeat", "500ms"),
+                        directory)) {
+            hosts.run(
+                    """
+                    put() { for i in $(seq 20); do echo $1 | dd of=$A/f$i conv=notrunc,fsync status=none; done; }
+                    put old; end KILL node1; put new; shows 'node1 has been down'; admin metadata backup backup
+                    admin volume set main --replicas 1 --yes; end TERM mount1 mount2; end KILL metadata1 node3
+                    admin metadata restore backup --accept; start node1; start metadata1
+                    shows 'start node3, or give up'; admin node remove node3 --force; shows 'not exact (some chunks have lost most'
+                    exits 8 admin fsck --repair --from-one-replica; says 'repaired unusable'; is $(grep -c 'left unusable' said) 0
                     """);
         }
     }

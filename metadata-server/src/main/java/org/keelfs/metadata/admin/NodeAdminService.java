@@ -28,6 +28,7 @@ import org.keelfs.metadata.placement.Candidate;
 import org.keelfs.metadata.transaction.PutNodeTransaction;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
+import org.keelfs.namespace.Restores;
 import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
@@ -94,7 +95,11 @@ public final class NodeAdminService {
                     if (!request.getForce()) {
                         Set<NodeId> staying = requireMajorities(row, answering);
                         requireOtherNodes(row, _ -> true, "add a node first, or use --force");
-                        requireCurrent(row, staying);
+                        // No node catches up before the end of a restore, which waits for this
+                        // removal.
+                        if (!log.read(Restores::isPending)) {
+                            requireCurrent(row, staying);
+                        }
                     }
                     long held = heldBy(row);
                     LOG.warn(
@@ -215,6 +220,9 @@ public final class NodeAdminService {
                         .collect(Collectors.joining(", "));
         String why =
                 (absent.isEmpty() ? "" : " (not answering or under maintenance: " + absent + ")")
+                        + (log.read(Restores::isPending)
+                                ? " (as of the backup: the restore may still find later replicas)"
+                                : "")
                         + "; use --force to override";
         var loss = census.lossOf(leaving.id(), staying);
         if (loss.withoutMajority() > 0) {

@@ -68,6 +68,32 @@ final class ReplicaChoice {
     }
 
     /**
+     * Tombstones never vote. If the later members are lost, a set with them would look usable.
+     * Returns a set that shows its lack of a majority, or null if there is none.
+     *
+     * @param unwritten the nodes with neither sectors nor a tombstone
+     */
+    static @Nullable ReplicaSet unlessEntombed(
+            ReplicaSet set, List<Replica> replicas, Predicate<NodeId> unwritten) {
+        List<Replica> rest =
+                replicas.stream()
+                        .filter(
+                                r ->
+                                        set.contains(r.node())
+                                                && (!r.votes()
+                                                        || r.sealed() > 0
+                                                        || unwritten.test(r.node())))
+                        .toList();
+        long answering = rest.stream().filter(Replica::answers).count();
+        if (rest.size() == set.size() || answering >= set.majority()) {
+            return set;
+        }
+        return answering > 0 && 2 * answering <= rest.size()
+                ? new ReplicaSet(rest.stream().map(Replica::node).toList())
+                : null;
+    }
+
+    /**
      * Whether a copy has the contents of its origin on a majority of this set. The origin may be
      * gone then.
      */

@@ -318,6 +318,9 @@ final class ReplicaSearch {
             // A silent node may have the fragments that the pack lacks.
             boolean waits = name != null && !silent.isEmpty();
             ReplicaSet at = waits ? null : ReplicaChoice.choose(row, replicas, mayBeEmpty);
+            if (at != null && isHeld) {
+                at = ReplicaChoice.unlessEntombed(at, replicas, unwritten(row, facts));
+            }
             if (at != null) {
                 onFound(row, at, replicas, changes);
             }
@@ -353,15 +356,18 @@ final class ReplicaSearch {
      */
     private boolean mayBeEmpty(
             ChunkRow row, List<Replica> members, Map<FragmentQuery.Held, ChunkFacts> facts) {
-        Predicate<NodeId> unwritten =
-                node ->
-                        facts.get(new FragmentQuery.Held(node, row.id())) instanceof ChunkFacts told
-                                && told.getUnwritten();
         // An opened copy may have moved to nodes that are lost. Its origin may be gone too.
         return (row.origin() != null && !isHeld)
-                || ReplicaChoice.wasNeverWritten(row, isHeld, members, unwritten)
+                || ReplicaChoice.wasNeverWritten(row, isHeld, members, unwritten(row, facts))
                 || ReplicaChoice.isEmptyOverPack(row, members)
                 || parts.log().readCommitted(tables -> isBehindTheSize(tables, row));
+    }
+
+    private static Predicate<NodeId> unwritten(
+            ChunkRow row, Map<FragmentQuery.Held, ChunkFacts> facts) {
+        return node ->
+                facts.get(new FragmentQuery.Held(node, row.id())) instanceof ChunkFacts told
+                        && told.getUnwritten();
     }
 
     /** A snapshot may need a chunk that a truncation has taken from its file. */

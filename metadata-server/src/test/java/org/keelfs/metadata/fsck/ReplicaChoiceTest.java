@@ -104,4 +104,15 @@ class ReplicaChoiceTest {
         assertFalse(ReplicaChoice.wasNeverWritten(ROW, false, members, _ -> true));
         assertFalse(ReplicaChoice.wasNeverWritten(ROW, true, members, node -> node.value() != 2));
     }
+
+    @Test
+    void aStaleReplicaAndATombstoneAreNoMajority() {
+        List<Replica> found =
+                List.of(has(1, 10, 1), none(2), Replica.of(new NodeId(3), Replica.State.REMOVED));
+        assertEquals(set(1, 3), ReplicaChoice.unlessEntombed(ROW.replicas(), found, _ -> false));
+        assertEquals(set(1, 2, 3), ReplicaChoice.unlessEntombed(ROW.replicas(), found, _ -> true));
+        assertNull(
+                ReplicaChoice.unlessEntombed(
+                        ROW.replicas(), List.of(has(1, 10, 1), none(2), none(3)), _ -> false));
+    }
 }

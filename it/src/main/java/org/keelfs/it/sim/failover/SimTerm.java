@@ -217,7 +217,7 @@ final class SimTerm implements RpcHandler, MetadataGroup {
                                 Objects.requireNonNull(holds)
                                         .create(true, durable -> checkpoint(durable, onCopied));
                     } catch (RpcException | FsException e) {
-                        run.trace("no backup: %s", e.getMessage());
+                        run.trace("no backup: %s", e);
                     }
                 });
     }
