@@ -165,7 +165,7 @@ public final class FsckCommand implements Callable<Integer> {
                         ? ""
                         : "; "
                                 + Plural.of(reply.getUnchecked(), "chunk")
-                                + " could not be checked (being written, or on a node that does not answer)";
+                                + " could not be checked (being written, damaged, or on a node that does not answer)";
         if (reply.getLeft() > 0) {
             return Plural.of(reply.getLeft(), "problem is", "problems are")
                     + " left"

@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.backup.BackupFile;
 import org.keelfs.base.FileTrees;
 import org.keelfs.base.Printable;
+import org.keelfs.cli.host.ThisHost;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
@@ -105,7 +106,7 @@ final class MetadataBackup implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         boolean hasTarget = !target.toString().isEmpty();
-        if (releases ? hasTarget || verifies || nightly || keep != null : !hasTarget) {
+        if (releases ? hasTarget || verifies || nightly || json || keep != null : !hasTarget) {
             throw new CliException(
                     ExitCode.USAGE,
                     releases
@@ -142,7 +143,7 @@ final class MetadataBackup implements Callable<Integer> {
                     server.call(
                             Rpcs.BACKUP_HOLD,
                             BackupHoldRequest.newBuilder()
-                                    .setFail("%.400s".formatted(why))
+                                    .setFail("%.300s (on %.90s)".formatted(why, ThisHost.name()))
                                     .build());
         } catch (Exception e) {
             failure.addSuppressed(e);
@@ -233,6 +234,11 @@ final class MetadataBackup implements Callable<Integer> {
             BackupFile.verify(unfinished);
             Files.move(unfinished, file);
             FileTrees.sync(directory);
+            if (nightly && last.hasHold()) {
+                System.err.println(
+                        "the backup has the state of "
+                                + Instant.ofEpochMilli(last.getHold().getCreatedMs()));
+            }
             return last.hasHold()
                     ? server.call(
                                     Rpcs.BACKUP_HOLD,

@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.AtomicFile;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Plural;
 import org.keelfs.cli.host.Owner;
 import org.keelfs.cli.host.PasswordFile;
 import org.keelfs.cli.host.PasswordRotation;
@@ -133,6 +134,12 @@ public final class VolumeCommand {
             byte[] given = named == null ? null : PasswordFile.read(named);
             try (var server = admin.connect()) {
                 create(server, volume(name, replicas, chunkMib, root), given);
+                int nodes = server.status().getNodesCount();
+                if (nodes < replicas) {
+                    System.err.printf(
+                            "warning: %s has %s, and the cluster has %s: add nodes, or see keelfs volume set --replicas%n",
+                            name, Plural.of(replicas, "replica"), Plural.of(nodes, "storage node"));
+                }
             }
             return ExitCode.OK;
         }

@@ -106,8 +106,8 @@ final class VolumeSet implements Callable<Integer> {
 
     private void confirm(VolumeInfo volume) throws IOException {
         System.err.printf(
-                "the volume %s has %d replicas, and would survive %s; type its name to delete replicas:%n",
-                name, volume.getReplicas(), losses(replicas));
+                "the volume %s has %d replicas; with %d it survives %s. Type its name to delete replicas:%n",
+                name, volume.getReplicas(), replicas, losses(replicas));
         VolumeRemove.requireTyped(name, "nothing is changed");
     }
 
@@ -136,7 +136,12 @@ final class VolumeSet implements Callable<Integer> {
                 System.err.println("waiting: " + obstacle);
                 told = obstacle;
             }
-            line.show(volume.getChunks() - volume.getChunksLeft(), volume.getChunks(), "chunks");
+            line.show(
+                    volume.getChunks() - volume.getChunksLeft(),
+                    Math.max(1, volume.getChunks()),
+                    volume.getChunks() == 0
+                            ? "counting"
+                            : Plural.of(volume.getChunksLeft(), "chunk") + " left");
             Poll.pause(POLL);
         }
     }

@@ -227,7 +227,7 @@ final class Mirror {
                 path ->
                         report.onLeftOut(
                                 path,
-                                "the export could not read this file, so it is missing or old here; write it anew, or "
+                                "the export could not read this file, so it is missing or old here; when it is readable again, write it anew, or "
                                         + RESYNC));
     }
 
