@@ -83,10 +83,14 @@ final class ExportHeader {
      * export.
      */
     void onComment(String comment) {
-        if (comment.startsWith(PREFIX + "snapshot ")
-                || (snapshot != null && comment.startsWith(PREFIX))) {
+        if (begins(comment) || (snapshot != null && comment.startsWith(PREFIX))) {
             comment.lines().forEach(this::onLine);
         }
+    }
+
+    /** Whether this is the first comment of an export. */
+    static boolean begins(String comment) {
+        return comment.startsWith(PREFIX + "snapshot ");
     }
 
     private void onLine(String line) {

@@ -93,6 +93,9 @@ final class TarReader implements TreeSource {
     /** The position of the next header. */
     private long nextHeader;
 
+    /** Only an export pads files. Each one begins with a comment. */
+    private boolean isExport;
+
     /** For messages: the entry whose header was read last. */
     private @Nullable String lastPath;
 
@@ -309,7 +312,10 @@ final class TarReader implements TreeSource {
 
     private void onGlobalRecord(String key, String value) {
         switch (key) {
-            case PaxRecords.COMMENT -> comments.accept(value);
+            case PaxRecords.COMMENT -> {
+                isExport |= ExportHeader.begins(value);
+                comments.accept(value);
+            }
             case "uid", "gid", "mtime", "atime" -> global.put(key, value);
             default -> {}
         }
@@ -548,7 +554,7 @@ final class TarReader implements TreeSource {
                     sink.accept(at, ByteBuffer.wrap(block, 0, count));
                 }
             }
-            if (isPadded()) {
+            if (isExport && isPadded()) {
                 throw new TreeSource.PaddedException();
             }
         }
