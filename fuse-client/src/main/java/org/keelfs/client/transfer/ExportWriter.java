@@ -38,6 +38,9 @@ final class ExportWriter implements AutoCloseable {
     /** Files that are read at a time. */
     private static final int AHEAD_MAX = 64;
 
+    /** Their paths stay in memory. With so many, the cluster is down. */
+    private static final int UNREADABLE_MAX = 100_000;
+
     private static final int SECTOR_BYTES = SectorRun.SECTOR_BYTES;
 
     private final Volume tree;
@@ -82,6 +85,10 @@ final class ExportWriter implements AutoCloseable {
     }
 
     private void writeNext() throws IOException {
+        FsException.require(
+                unreadable.size() < UNREADABLE_MAX,
+                Errno.EIO,
+                "too many files are unreadable: see keelfs status");
         Prepared next;
         try {
             next = ahead.remove().join();

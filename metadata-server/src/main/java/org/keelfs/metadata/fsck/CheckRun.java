@@ -270,6 +270,10 @@ final class CheckRun implements Runnable {
             String note = tries ? check.repair(verdict) : "";
             boolean good =
                     tries && note.isEmpty() && !verdict.states().contains(FragmentState.SILENT);
+            if (punchesHoles && verdict.kind() == Finding.Kind.LOST) {
+                note =
+                        "no hole is punched, because parts may be readable: replace or delete the file";
+            }
             (good ? repaired : left).add(verdict.finding(nodeNames, note));
             report.onRows(1);
         }

@@ -127,9 +127,13 @@ final class ReplicaSearch {
     void judge() throws InterruptedException {
         String obstacle = obstacle();
         var _ = CheckWaits.await(parts.log().submitSynced(new HoldStep.Judge(obstacle)));
-        if (obstacle.isEmpty()
-                && parts.log().readCommitted(Holds::state).getRestore().getAccept()
-                && endRestore()) {
+        if (!obstacle.isEmpty()
+                || !parts.log().readCommitted(Holds::state).getRestore().getAccept()) {
+            return;
+        }
+        if (!endRestore()) {
+            var _ = CheckWaits.await(parts.log().submitSynced(new HoldStep.Judge(obstacle())));
+        } else {
             // Some members may lack their chunk. A check would have repaired them.
             parts.executor()
                     .execute(
@@ -215,6 +219,9 @@ final class ReplicaSearch {
         while (!Holds.ids(parts.log().readCommitted(Holds::state), BackupHold.State.RELEASING)
                         .isEmpty()
                 && !onExecutor(() -> present(true)).isEmpty()) {
+            if (silent.addAll(onExecutor(() -> present(false)))) {
+                return false;
+            }
             pause();
         }
         boolean ends = CheckWaits.await(parts.log().submitSynced(new RestoreStep.End(restore)));
