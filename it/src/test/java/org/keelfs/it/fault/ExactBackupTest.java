@@ -137,4 +137,26 @@ final class ExactBackupTest {
                     """);
         }
     }
+
+    @Test
+    void aLaterPackIsFoundWithoutTheNodesOfItsReplicas() throws IOException {
+        try (var hosts =
+                new HostScripts(
+                        Cluster.builder()
+                                .nodes(4)
+                                .replicas(1)
+                                .mounts(2)
+                                .setting("heartbeat", "500ms"),
+                        directory)) {
+            hosts.run(
+                    """
+                    head -c 2M /dev/urandom >cold; for i in $(seq 12); do admin put cold $N/f$i; done; admin metadata backup backup
+                    admin pack rule /$N --after 0s --parity 2+1 --min-size 1M; admin pack run; shows 'deleted chunks waiting 0'
+                    old=$(admin status --json | python3 -c 'import json, sys; print(max(json.load(sys.stdin)["nodes"], key=lambda n: n["chunks"])["name"])')
+                    admin node drain $old; shows 'deleted chunks waiting 0'; end TERM mount1 mount2; end KILL metadata1 $old
+                    admin metadata restore backup --accept; start metadata1; shows "start $old, or give up"; admin node remove $old --force
+                    await '! admin status | grep -q restore'; for i in $(seq 12); do admin get $N/f$i - | cmp - cold; done
+                    """);
+        }
+    }
 }

@@ -7,6 +7,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
@@ -14,8 +15,10 @@ import org.keelfs.layout.Epochs;
 import org.keelfs.metadata.log.CallAnswers;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.log.SteppedJob;
 import org.keelfs.metadata.snapshot.SnapshotDeletions;
 import org.keelfs.metadata.snapshot.SnapshotMaker;
+import org.keelfs.model.NodeId;
 import org.keelfs.namespace.Restores;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcRoutes;
@@ -64,6 +67,8 @@ public final class BackupHolds {
     private final HeldSpace space;
     private long lookedNs;
     private long releasedNs;
+    private final SteppedJob renewal;
+    private @Nullable RenewTombstonesTransaction nextRenewal;
 
     /** The state at the last search for snapshots without a hold. */
     private BackupState swept = BackupState.getDefaultInstance();
@@ -84,6 +89,7 @@ public final class BackupHolds {
         this.marks = marks;
         this.epochs = epochs;
         this.space = space;
+        this.renewal = new SteppedJob(log, context.executor());
         this.lookedNs = context.clock().nanoTime();
         this.releasedNs = lookedNs - SPACE_PAUSE_NS;
     }
@@ -162,6 +168,7 @@ public final class BackupHolds {
 
     /** Called ten times a second. */
     public void tick() {
+        renewTombstones();
         long nowNs = context.clock().nanoTime();
         if (nowNs - lookedNs < LOOK_NS || !marks.hasHeardMost()) {
             return;
@@ -171,6 +178,10 @@ public final class BackupHolds {
         if (state.getHoldsCount() > 0 && !log.read(Restores::isPending)) {
             release(Holds.expired(state, policy.count(), nowMs()), false);
             release(forSpace(state, nowNs), true);
+            List<NodeId> staying = log.read(RenewTombstonesTransaction::staying);
+            if (nextRenewal == null && RenewTombstonesTransaction.isDue(state, staying)) {
+                nextRenewal = new RenewTombstonesTransaction(0, staying, epochs.last());
+            }
         }
         List<Long> denied =
                 Holds.ids(state, State.RELEASING).stream().filter(marks::doMostDeny).toList();
@@ -178,6 +189,19 @@ public final class BackupHolds {
             var _ = log.submit(new HoldStep.EndRelease(denied));
         }
         sweep();
+    }
+
+    private void renewTombstones() {
+        if (nextRenewal instanceof RenewTombstonesTransaction step && !renewal.isStepping()) {
+            renewal.step(
+                    step,
+                    next ->
+                            nextRenewal =
+                                    next == 0
+                                            ? null
+                                            : new RenewTombstonesTransaction(
+                                                    next, step.staying(), epochs.last()));
+        }
     }
 
     private List<Long> forSpace(BackupState state, long nowNs) {
