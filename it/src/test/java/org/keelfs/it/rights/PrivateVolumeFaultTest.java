@@ -29,6 +29,8 @@ final class PrivateVolumeFaultTest {
                         .nodes(1)
                         .replicas(1)
                         .setting("heartbeat", "500ms")
+                        // Only a backup without a hold shows later bytes, which need later keys.
+                        .setting("backup-holds", "0")
                         .start(directory.resolve("run")),
                 home);
     }
