@@ -12,6 +12,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -49,8 +50,14 @@ public final class LeaderFinder implements RpcClient {
     /** Pause between two questions to the leader of a group. They bring changes of the members. */
     private static final long POLL_NS = 750_000_000;
 
-    /** The other servers are asked when the leader has not answered a question for this long. */
+    /**
+     * The other servers are asked when the leader has not answered a question for this long, or for
+     * up to twice as long. No election is quicker.
+     */
     private static final long SILENCE_NS = 500_000_000;
+
+    /** Longest pause between two questions while the followers name the silent leader. */
+    private static final long BACKOFF_NS_MAX = 1_000_000_000;
 
     /** A connection to a follower is closed after this time without a question. */
     private static final long IDLE_NS = 10_000_000_000L;
@@ -69,6 +76,9 @@ public final class LeaderFinder implements RpcClient {
     private final Map<String, ServerAddress> addresses = new LinkedHashMap<>();
     private final LeaderChoice<ServerAddress> choice = new LeaderChoice<>();
     private final ArrayDeque<LeaderCall> waiting = new ArrayDeque<>();
+
+    /** Differs between processes, so that they do not all connect to the followers at once. */
+    private final long silenceNs = SILENCE_NS + ThreadLocalRandom.current().nextLong(SILENCE_NS);
 
     /** Gets new calls. Null: they wait. */
     private volatile @Nullable ServerAddress route;
@@ -271,8 +281,8 @@ public final class LeaderFinder implements RpcClient {
         ServerAddress leader = choice.leader();
         if (leader != null && leader.isBroken()) {
             onLost(leader);
-        } else if (leader == null || leader.isSilentFor(SILENCE_NS)) {
-            long pauseNs = System.nanoTime() - foundNs < QUICK_NS ? SEARCH_NS : WATCH_NS;
+        } else if (leader == null || leader.isSilentFor(silenceNs)) {
+            long pauseNs = searchPauseNs(leader);
             scheduleTick(pauseNs);
             List.copyOf(addresses.values()).forEach(each -> each.ask(pauseNs / 2, this::onAnswer));
             endHopelessCalls();
@@ -281,6 +291,23 @@ public final class LeaderFinder implements RpcClient {
             scheduleTick(WATCH_NS);
             watch(leader);
         }
+    }
+
+    /**
+     * A leader that its followers still name is only slow. Hundreds of processes must not flood
+     * them.
+     */
+    private long searchPauseNs(@Nullable ServerAddress leader) {
+        long searchedNs = System.nanoTime() - foundNs;
+        long pauseNs = searchedNs < QUICK_NS ? SEARCH_NS : WATCH_NS;
+        if (leader == null
+                || addresses.values().stream()
+                        .noneMatch(each -> !each.equals(leader) && each.names(view.getLeader()))) {
+            return pauseNs;
+        }
+        return pauseNs
+                + ThreadLocalRandom.current()
+                        .nextLong(Math.clamp(searchedNs / 2, 1, BACKOFF_NS_MAX));
     }
 
     private void watch(ServerAddress leader) {

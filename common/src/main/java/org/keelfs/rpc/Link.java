@@ -314,6 +314,11 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
         return true;
     }
 
+    /** Whether a call of this side is unanswered. */
+    boolean hasCalls() {
+        return !calls.isEmpty();
+    }
+
     void forget(RpcCall call) {
         calls.remove(call.id());
     }

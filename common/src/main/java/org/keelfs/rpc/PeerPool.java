@@ -86,6 +86,11 @@ final class PeerPool implements RpcClient {
     }
 
     @Override
+    public boolean isIdle() {
+        return Arrays.stream(slots).allMatch(PeerSlot::isIdle);
+    }
+
+    @Override
     public @Nullable String quicFailure() {
         return isConnected()
                 ? null

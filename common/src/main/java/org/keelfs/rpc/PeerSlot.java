@@ -13,12 +13,14 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Endpoints;
 import org.keelfs.base.TransferProgress;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.security.tls.PeerIdentity;
+import org.keelfs.security.tls.Role;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
@@ -32,6 +34,11 @@ final class PeerSlot {
 
     /** The parts of a cluster start and stop together, within this time of each other. */
     private static final long ABSENT_NS = 15_000_000_000L;
+
+    /**
+     * Intervals of the pings without a call after which a connection is idle: a minute by default.
+     */
+    private static final int IDLE_PINGS = 20;
 
     private final RpcTransport transport;
     private final RpcConfig config;
@@ -49,6 +56,8 @@ final class PeerSlot {
     private volatile @Nullable Failure lastFailure;
     private @Nullable Channel channel;
     private boolean closed;
+    private volatile boolean isUsed;
+    private volatile boolean isIdle;
 
     /** An attempt to connect that is under way. */
     private static final class Attempt {
@@ -115,6 +124,10 @@ final class PeerSlot {
         return current != null && !current.isClosed();
     }
 
+    boolean isIdle() {
+        return isIdle && lastFailure == null;
+    }
+
     CompletableFuture<RpcReply> call(
             RpcMethod method,
             MessageLite body,
@@ -125,6 +138,7 @@ final class PeerSlot {
     }
 
     private void submit(RpcCall call) {
+        isUsed = true;
         Link current = link;
         if (current != null && !current.isClosed()) {
             current.submit(call);
@@ -260,10 +274,14 @@ final class PeerSlot {
             LOG.info("{} is reachable again", peer());
         }
         lastFailure = null;
+        isIdle = false;
         attempt = null;
         link = up;
         channel = succeeded.channel;
         up.onClose(() -> onLost(up));
+        if (expected.role() == Role.NODE) {
+            closeWhenIdle(up);
+        }
         RpcCall call;
         while ((call = waiting.poll()) != null) {
             if (!call.isSettled()) {
@@ -273,6 +291,33 @@ final class PeerSlot {
         if (closed) {
             up.close("this client is closed");
         }
+    }
+
+    /**
+     * Otherwise each node would keep the connections of all mounts. A connection first leaves its
+     * slot, and is closed one ping later: another thread may just have chosen it for a call.
+     */
+    private void closeWhenIdle(Link up) {
+        var idlePings = new AtomicInteger();
+        var checks =
+                loop.scheduleWithFixedDelay(
+                        () -> {
+                            if (link != up) {
+                                if (!up.hasCalls()) {
+                                    up.close("the connection is idle");
+                                }
+                            } else if (isUsed || up.hasCalls()) {
+                                isUsed = false;
+                                idlePings.set(0);
+                            } else if (idlePings.incrementAndGet() >= IDLE_PINGS) {
+                                isIdle = true;
+                                link = null;
+                            }
+                        },
+                        config.pingMs(),
+                        config.pingMs(),
+                        TimeUnit.MILLISECONDS);
+        up.onClose(() -> checks.cancel(false));
     }
 
     private void onLost(Link lost) {

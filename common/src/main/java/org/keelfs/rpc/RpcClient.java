@@ -16,6 +16,11 @@ public interface RpcClient extends RpcCaller, AutoCloseable {
     /** Whether at least one connection is up now. */
     boolean isConnected();
 
+    /** Whether the pool has closed its connections only for lack of calls. */
+    default boolean isIdle() {
+        return false;
+    }
+
     /**
      * Why the last attempt to connect by QUIC has failed, or null. A firewall often blocks only
      * UDP, and the cluster looks healthy then.

@@ -37,6 +37,7 @@ final class ServerAddress {
     private @Nullable Link answeredOn;
 
     private boolean answers;
+    private String namedLeader = "";
     private @Nullable RpcException failure;
 
     ServerAddress(
@@ -84,6 +85,7 @@ final class ServerAddress {
             FindLeaderReply answer = reply.decode(FindLeaderReply.parser());
             answeredOn = main.link();
             answers = true;
+            namedLeader = answer.getLeader();
             failure = null;
             return answer;
         } catch (RpcException garbled) {
@@ -111,6 +113,11 @@ final class ServerAddress {
     /** Whether the last question that has ended was answered by the server with this name. */
     boolean answersAs(String member) {
         return answers && answeredOn != null && answeredOn.commonName().equals(member);
+    }
+
+    /** Whether the last question that has ended was answered with this leader. */
+    boolean names(String leader) {
+        return answers && !leader.isEmpty() && namedLeader.equals(leader);
     }
 
     /** The failure of the last question that has ended, or null. */

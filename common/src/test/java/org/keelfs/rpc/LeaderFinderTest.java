@@ -54,6 +54,7 @@ class LeaderFinderTest {
     private Path certificate;
     private volatile List<MetadataMember> members = List.of();
     private volatile String group = "g";
+    private volatile String named = "";
 
     /** Answers every other call with its own name. */
     private final class Server {
@@ -85,6 +86,7 @@ class LeaderFinderTest {
                         FindLeaderReply.newBuilder()
                                 .addAllMembers(members)
                                 .setGroup(group)
+                                .setLeader(named)
                                 .setIncarnation(incarnation)
                                 .build());
             } else if (incarnation == 0) {
@@ -190,6 +192,19 @@ class LeaderFinderTest {
         a.resume();
         assertEquals("a", answerOf(slow));
         assertEquals(0, changes.get());
+    }
+
+    @Test
+    void followersThatNameTheSlowLeaderGetFewQuestions() throws Exception {
+        named = "a";
+        a.incarnation = 1;
+        var finder = knowing(a);
+        a.stopped = true;
+        await(() -> b.questions.get() > 0);
+        Awaitility.await().during(Duration.ofSeconds(3)).until(() -> b.questions.get() < 22);
+        b.incarnation = 2;
+        await(() -> changes.get() == 1);
+        assertEquals("b", answerOf(call(finder)));
     }
 
     @Test

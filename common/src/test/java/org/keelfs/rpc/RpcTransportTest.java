@@ -108,6 +108,19 @@ class RpcTransportTest {
     }
 
     @Test
+    void anIdleConnectionToANodeIsClosedAndTheNextCallConnects() throws Exception {
+        var config = RpcConfig.DEFAULT.withKind(kind).withPingMs(150);
+        try (var server = new RpcTransport(node, config);
+                var mount = new RpcTransport(client, config)) {
+            int port = server.listen(loopback(), ALL, RpcTransportTest::echo).address().getPort();
+            RpcClient peer = mount.connectToNode("node1", "127.0.0.1", port, 1);
+            peer.call(RpcMethod.SECTORS, body(""), TIMEOUT_MS).get().release();
+            await(() -> server.statistics().connections() == 0);
+            peer.call(RpcMethod.SECTORS, body(""), TIMEOUT_MS).get().release();
+        }
+    }
+
+    @Test
     void theServerCallsBackOnTheSameConnection() throws Exception {
         var server =
                 serve(

@@ -34,7 +34,8 @@ public final class NodeDirectory {
     private record Located(CompletableFuture<@Nullable NodeClient> found, long askedNs) {
         boolean isDoubtful() {
             return found.isDone()
-                    && !(found.join() instanceof NodeClient node && node.client.isConnected())
+                    && !(found.join() instanceof NodeClient node
+                            && (node.client.isConnected() || node.client.isIdle()))
                     && System.nanoTime() - askedNs > ASK_AGAIN_NS;
         }
     }
