@@ -16,6 +16,9 @@ final class SpaceCensus {
     /** Time of one step: a twentieth of the usual pause of the maintenance thread. */
     private static final long STEP_NS = 50_000_000;
 
+    /** A walk over this many segments pays for one step of rest: a minute for a disk of 16 TB. */
+    private static final int SEGMENTS_PER_STEP = 1_000;
+
     private final SegmentLog log;
     private final GroupCommit commit;
     private final FamilyIndex families;
@@ -31,7 +34,7 @@ final class SpaceCensus {
     /** The last family that is counted, or 0 between two walks. */
     private long family;
 
-    /** Steps that are left out, because a large family has taken their time. */
+    /** Steps that are left out, because a large family or disk has taken their time. */
     private long restingSteps;
 
     SpaceCensus(SegmentLog log, GroupCommit commit, FamilyIndex families) {
@@ -69,6 +72,7 @@ final class SpaceCensus {
                         segment.noteDeadBytes(bytes);
                     }
                 });
+        restingSteps = deadBytes.size() / SEGMENTS_PER_STEP;
         deadBytes.clear();
     }
 
