@@ -19,13 +19,15 @@ public final class OldGeneration {
      * Looks at the heap every second. Never returns: a daemon thread runs it.
      *
      * @param growthMib growth that is always allowed. Less means more collections
+     * @param growthPercent the same as a share of the live objects
      */
-    public static void watch(long growthMib) {
+    public static void watch(long growthMib, int growthPercent) {
         long liveBytes = 0;
         while (true) {
             LockSupport.parkNanos(POLL_INTERVAL_NS);
             long usedBytes = usedBytes();
-            if (usedBytes > liveBytes + Math.max(growthMib << 20, liveBytes / 4)) {
+            if (usedBytes
+                    > liveBytes + Math.max(growthMib << 20, liveBytes * growthPercent / 100)) {
                 System.gc();
                 liveBytes = usedBytes();
             } else {

@@ -24,6 +24,9 @@ public class Fences {
     /** Rows that one call reads. The later chunks of a longer file are fenced as garbage. */
     private static final int ROWS_MAX = 4096;
 
+    /** Rows of garbage that one call reads. */
+    private static final int PAGE_ROWS = 1_024;
+
     /** Fences of garbage in progress at a time. Each is a call to every replica. */
     private static final int GARBAGE_MAX = 64;
 
@@ -45,12 +48,16 @@ public class Fences {
      */
     public List<ChunkChange> beforeChange(Tables tables, InodeId file) {
         List<ChunkChange> fences = new ArrayList<>();
-        List<NodeId> gone = tables.nodes().stream().filter(NodeRow::gone).map(NodeRow::id).toList();
+        List<NodeId> gone = null;
         for (ChunkMapEntry position : tables.chunksFrom(file, 0, ROWS_MAX)) {
             ChunkRow chunk = tables.chunk(position.chunk());
-            if (chunk != null
-                    && Evicted.couldReach(tables, chunk)
-                    && hasMajority(chunk.replicas(), gone)) {
+            if (chunk == null || !Evicted.couldReach(tables, chunk)) {
+                continue;
+            }
+            if (gone == null) {
+                gone = tables.nodes().stream().filter(NodeRow::gone).map(NodeRow::id).toList();
+            }
+            if (hasMajority(chunk.replicas(), gone)) {
                 fences.add(new ChunkChange.Fence(chunk.id(), epochs.draw()));
             }
         }
@@ -73,7 +80,7 @@ public class Fences {
      */
     public List<ChunkRow> nextGarbage(Tables tables) {
         List<ChunkRow> next = new ArrayList<>();
-        List<GarbageRow> rows = tables.garbageAfter(cursor, ROWS_MAX);
+        List<GarbageRow> rows = tables.garbageAfter(cursor, PAGE_ROWS);
         for (GarbageRow row : rows) {
             if (fencing.size() >= GARBAGE_MAX) {
                 return next;
@@ -83,7 +90,7 @@ public class Fences {
                 next.add(row.inEpoch(epochs.draw()));
             }
         }
-        cursor = rows.size() < ROWS_MAX ? 0 : cursor;
+        cursor = rows.size() < PAGE_ROWS ? 0 : cursor;
         return next;
     }
 

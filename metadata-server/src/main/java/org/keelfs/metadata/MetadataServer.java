@@ -42,7 +42,8 @@ public final class MetadataServer implements Daemon {
         BootWaits.awaitForServer(config.cert(), config.host());
         DaemonProcess.start(config.dataDir());
         LastLogError.keepIn(config.dataDir());
-        Thread.ofPlatform().daemon().name("keelfs-heap").start(() -> OldGeneration.watch(16));
+        // With a million leases, each collection stops all mounts for half a second.
+        Thread.ofPlatform().daemon().name("keelfs-heap").start(() -> OldGeneration.watch(16, 100));
         CountDownLatch stop = new CountDownLatch(1);
         try (var server = new RunningServer(config, MetadataServer::halt)) {
             DaemonProcess.onStop(stop::countDown);

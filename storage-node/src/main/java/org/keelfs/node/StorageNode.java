@@ -52,7 +52,7 @@ public final class StorageNode implements Daemon {
         BootWaits.awaitForServer(config.cert(), config.host());
         DaemonProcess.start(config.dataDir());
         LastLogError.keepIn(config.dataDir());
-        Thread.ofPlatform().daemon().name("keelfs-heap").start(() -> OldGeneration.watch(16));
+        Thread.ofPlatform().daemon().name("keelfs-heap").start(() -> OldGeneration.watch(16, 25));
         var stop = new CountDownLatch(1);
         var stopped = new CountDownLatch(1);
         var failure = new AtomicReference<@Nullable Throwable>();

@@ -71,7 +71,7 @@ public final class Mount {
      */
     public static int run(MountConfig config, Path dir, Runnable onReady) {
         DaemonProcess.start(config.stateDir());
-        Thread.ofPlatform().daemon().name("keelfs-heap").start(() -> OldGeneration.watch(32));
+        Thread.ofPlatform().daemon().name("keelfs-heap").start(() -> OldGeneration.watch(32, 25));
         var options =
                 new MountOptions(
                         config.source(),

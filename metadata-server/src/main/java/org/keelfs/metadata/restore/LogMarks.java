@@ -187,7 +187,10 @@ public final class LogMarks {
     /** A mark for this store. Completes when the log is durable up to here. */
     public CompletableFuture<LogMark> markFor(NodeRow store) {
         if (log.appliedPosition() != markedAt) {
-            last = log.submitSynced(new MarkTransaction(start, log.appliedPosition()));
+            last =
+                    log.submitSynced(
+                            new MarkTransaction(
+                                    start, log.appliedPosition(), (int) present().count()));
             markedAt = log.appliedPosition();
         }
         var identity = ByteString.copyFrom(store.storeIdentity());

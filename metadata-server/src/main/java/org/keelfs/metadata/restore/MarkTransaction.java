@@ -10,8 +10,10 @@ import org.keelfs.wire.proto.MetadataProto.LogMark;
  * Records that nodes are told of a log position. Answers the mark, not yet signed.
  *
  * @param start random id of this start of the server
+ * @param nodes how many are not removed
  */
-public record MarkTransaction(long start, long position) implements Transaction<LogMark> {
+public record MarkTransaction(long start, long position, int nodes)
+        implements Transaction<LogMark> {
     @Override
     public LogMark apply(Tables tables) {
         tables.putMarkedPosition(start, position);
@@ -24,7 +26,7 @@ public record MarkTransaction(long start, long position) implements Transaction<
                 .setPosition(position)
                 .addAllCounters(JumpTransaction.counters(tables))
                 .addAllAudit(new AuditChains(tables.audit()).points())
-                .setNodes((int) tables.nodes().stream().filter(node -> !node.gone()).count())
+                .setNodes(nodes)
                 .build();
     }
 }
