@@ -4,6 +4,7 @@
 const KINDS = ['read', 'write', 'fsync', 'metadata'];
 const COLORS = { read: '#2b8cbe', write: '#d95f0e', fsync: '#8856a7', metadata: '#31a354' };
 const SAMPLES_MAX = 720; // an hour
+const ROWS_MAX = 12;
 const $ = (id) => document.getElementById(id);
 
 // ---- numbers as people read them ----
@@ -65,6 +66,21 @@ function fill(table, rows) {
   if (focused) $(focused)?.focus(); // The buttons of the table are new.
 }
 
+/** Fills a table with its first rows. A line below sums up the others, and has a button for them. */
+function fillFirst(id, rows, summary) {
+  const more = $(`${id}-more`);
+  const button = more.querySelector('button');
+  const all = button.ariaExpanded === 'true';
+  more.hidden = rows.length <= ROWS_MAX;
+  more.firstElementChild.textContent = summary;
+  button.textContent = all ? 'Show fewer' : `Show ${rows.length - ROWS_MAX} more`;
+  button.onclick = () => {
+    button.ariaExpanded = String(!all);
+    fillFirst(id, rows, summary);
+  };
+  fill($(id), all ? rows : rows.slice(0, ROWS_MAX));
+}
+
 // ---- parts of the page ----
 
 function showHealth(view) {
@@ -74,7 +90,8 @@ function showHealth(view) {
   health.className = cluster.healthy ? 'good' : cluster.replicated ? 'warn' : 'bad';
   document.title = `${cluster.healthy ? '' : '! '}Keelfs`;
   list('attention', cluster.attention);
-  list('waiting', cluster.busiestMounts.flatMap((mount) => mount.waits.map((wait) => `${mount.mount}: ${words(wait)}`)));
+  const waits = cluster.busiestMounts.flatMap((mount) => mount.waits.map((wait) => `${mount.mount}: ${words(wait)}`));
+  list('waiting', waits.length > ROWS_MAX ? [...waits.slice(0, ROWS_MAX), `${waits.length - ROWS_MAX} more: see the mounts below`] : waits);
 }
 
 function list(id, texts) {
@@ -117,7 +134,11 @@ function showNodes(cluster) {
   pause.onclick = () => act(healing.paused ? 'resume-healing' : 'pause-healing', '', healing.paused
     ? 'Resume healing?' : 'Pause healing? Chunks that lose a replica are not copied until you resume it.');
   const nodes = [...cluster.nodes].sort((a, b) => a.rack.localeCompare(b.rack) || a.id - b.id);
-  fill($('nodes'), nodes.map((node) => [
+  if (nodes.length > ROWS_MAX) nodes.sort((a, b) => (b.state !== 'up') - (a.state !== 'up') || b.notable - a.notable);
+  const up = nodes.filter((node) => node.state === 'up');
+  const used = up.filter((node) => node.totalBytes).map((node) => Math.ceil(100 - 100 * node.freeBytes / node.totalBytes));
+  const disks = used.length ? `, and the fullest disk has ${Math.max(...used)} % in use` : '';
+  fillFirst('nodes', nodes.map((node) => [
     noted(label(node, nodes), node.address),
     node.rack || '-',
     [node.state === 'silent' ? `down for ${Math.round(node.silentSeconds)} s` : node.state, STATES[node.state] ?? ''],
@@ -130,7 +151,7 @@ function showNodes(cluster) {
     milliseconds(node.fsyncP99Ms),
     moment(node.lastErrorMs),
     changes(node, label(node, nodes)),
-  ]));
+  ]), `${up.length} of ${nodes.length} nodes are up${disks}. Those with problems come first.`);
 }
 
 function scrub(node) {
@@ -169,8 +190,8 @@ function showServers(servers) {
   ]));
 }
 
-function showMounts(mounts) {
-  fill($('mounts'), mounts.map((mount) => {
+function showMounts(cluster) {
+  fillFirst('mounts', cluster.busiestMounts.map((mount) => {
     const all = Object.entries(mount.operations);
     const slowest = all.filter(([, now]) => now.perSecond).sort((a, b) => b[1].p99Ms - a[1].p99Ms)[0];
     const silent = mount.silentSeconds > 15 ? [`unreachable for ${Math.round(mount.silentSeconds)} s`, 'bad'] : null;
@@ -188,7 +209,7 @@ function showMounts(mounts) {
       silent ?? (mount.waits.length ? [make('span', {}, ...mount.waits.map((wait) =>
         make('div', {}, words(wait)))), 'warn'] : '-'),
     ];
-  }));
+  }), `${plural(cluster.mounts, 'mount')}. Those with problems come first, and then the busiest.`);
 }
 
 function showEvents(events) {
@@ -268,7 +289,7 @@ async function start() {
     showFigures(view);
     showNodes(view.cluster);
     showServers(view.cluster.metadataServers);
-    showMounts(view.cluster.busiestMounts);
+    showMounts(view.cluster);
     showEvents(view.events);
     if (!samples.length || samples.at(-1).atMs < view.atMs) samples.push({ atMs: view.atMs, operations: view.operations });
     if (samples.length > SAMPLES_MAX) samples.shift();

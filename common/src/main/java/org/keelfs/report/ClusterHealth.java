@@ -108,7 +108,7 @@ public record ClusterHealth(StatusReply status) {
         if (status.getShortChunksCount() == 0) {
             return "%s may have missed writes to %s%s, %s"
                     .formatted(
-                            String.join(", ", catchingUp()),
+                            ProblemLines.nodes(catchingUp()),
                             Plural.form(chunks, "", "some of the "),
                             Plural.of(chunks, "chunk"),
                             comparison());
@@ -216,14 +216,7 @@ public record ClusterHealth(StatusReply status) {
         all.addAll(SnapshotReport.problems(status));
         all.addAll(ReplicationReport.problems(status));
         all.addAll(BackupReport.problems(status.getBackups()));
-        for (MountStatus mount : status.getMountsList()) {
-            if (mount.getSuspended()) {
-                continue; // Its last report is old.
-            }
-            String name = "mount " + mount.getHost() + ":" + mount.getDirectory();
-            addClock(all, name, name, mount.getClockAheadMs());
-            addCertificate(all, name, name, mount.getCertificateUntilMs());
-        }
+        status.getMountsList().forEach(mount -> all.addAll(concernsOf(mount)));
         addShared(all, status.getSharedHostChunks(), "on one host");
         addShared(all, status.getSharedRackChunks(), "in one rack");
         if (status.getHealingPaused()) {
@@ -234,6 +227,28 @@ public record ClusterHealth(StatusReply status) {
                             Duration.ofHours(1)));
         }
         return all;
+    }
+
+    private static List<Concern> concernsOf(MountStatus mount) {
+        var all = new ArrayList<Concern>();
+        if (!mount.getSuspended()) { // Otherwise its last report is old.
+            String name = "mount " + mount.getHost() + ":" + mount.getDirectory();
+            addClock(all, name, name, mount.getClockAheadMs());
+            addCertificate(all, name, name, mount.getCertificateUntilMs());
+        }
+        return all;
+    }
+
+    /** Whether this mount makes the cluster unhealthy. */
+    public static boolean hasProblem(MountStatus mount) {
+        return !concernsOf(mount).isEmpty();
+    }
+
+    /** Whether the node has a problem, or is out of the usual service. */
+    public boolean isNotable(NodeStatus node) {
+        var all = new ArrayList<Concern>();
+        addNode(all, node);
+        return !all.isEmpty() || node.getState() != NodeState.UP;
     }
 
     private void addMetadata(List<Concern> all) {
@@ -380,11 +395,8 @@ public record ClusterHealth(StatusReply status) {
             String text = name + " is almost full: add a node or a disk";
             all.add(new Concern("full:" + node.getNode(), text, Duration.ZERO));
         }
-        long others = usualSyncUs(node);
-        if (node.getAlive()
-                && node.getSyncP99Us() >= SLOW_US
-                && node.getSyncP99Us() >= SLOWER * others
-                && others > 0) {
+        long others = node.getSyncP99Us() >= SLOW_US ? usualSyncUs(node) : 0;
+        if (node.getAlive() && node.getSyncP99Us() >= SLOWER * others && others > 0) {
             String text =
                     "%s is slow: its p99 fsync latency is %d ms, that of the other nodes %d ms"
                             .formatted(name, node.getSyncP99Us() / 1_000, others / 1_000);

@@ -71,6 +71,7 @@ public record ClusterReport(
      * @param damagedSectors that wait for their repair
      * @param repairedSectors since the start of the node
      * @param fsyncP99Ms recent p99 latency of writing and syncing its log
+     * @param notable whether it has a problem, or is out of the usual service
      * @param lastScrubMs when all sectors had been read, milliseconds since 1970; 0: not yet
      * @param lastErrorMs of the last error in its log, milliseconds since 1970; 0: none
      */
@@ -92,7 +93,8 @@ public record ClusterReport(
             long lastScrubMs,
             double fsyncP99Ms,
             double clockAheadSeconds,
-            long lastErrorMs) {}
+            long lastErrorMs,
+            boolean notable) {}
 
     /**
      * A metadata server, as the leader sees it.
@@ -262,10 +264,12 @@ public record ClusterReport(
     }
 
     public static List<Node> nodes(StatusReply status) {
-        return status.getNodesList().stream().map(ClusterReport::node).toList();
+        return status.getNodesList().stream()
+                .map(node -> node(node, new ClusterHealth(status).isNotable(node)))
+                .toList();
     }
 
-    private static Node node(NodeStatus node) {
+    private static Node node(NodeStatus node, boolean notable) {
         return new Node(
                 node.getNode(),
                 node.getName(),
@@ -284,6 +288,7 @@ public record ClusterReport(
                 node.getLastScrubMs(),
                 node.getSyncP99Us() / 1e3,
                 node.getClockAheadMs() / 1e3,
-                node.getLastErrorMs());
+                node.getLastErrorMs(),
+                notable);
     }
 }

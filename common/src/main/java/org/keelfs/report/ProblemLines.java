@@ -1,7 +1,9 @@
 package org.keelfs.report;
 
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
@@ -14,6 +16,32 @@ import org.keelfs.wire.proto.MetadataProto.StatusReply;
 final class ProblemLines {
     /** More names do not fit into a line. The table of the nodes has all. */
     private static final int NAMES_MAX = 5;
+
+    private static final int SHOWN_OF_MANY = 3;
+
+    /** The kinds that each node or mount can have, with the words for many. */
+    private static final Map<String, String> MANY =
+            Map.of(
+                    "silent",
+                    "nodes are down: see keelfs node list",
+                    "port",
+                    "nodes cannot be reached from all hosts",
+                    "full",
+                    "nodes are almost full: see keelfs node list",
+                    "errors",
+                    "nodes had disk errors: see keelfs status --json",
+                    "slow",
+                    "nodes are slow: see keelfs status --json",
+                    "clock",
+                    "clocks are wrong: see keelfs status --json",
+                    "certificate",
+                    "certificates expire soon: see keelfs cluster certificates",
+                    "suspended",
+                    "mounts are suspended: see keelfs session list",
+                    "recall",
+                    "mounts have not returned recalled leases",
+                    "conflict",
+                    "mounts had conflicts: see keelfs status --json");
 
     private final List<Concern> lines;
 
@@ -35,7 +63,39 @@ final class ProblemLines {
         all.joinFirst(all.find("metadata:"), all.find("space:snapshots"));
         all.joinFirst(all.find("silent:"), all.find("unwritable", "replicas", "fragments"));
         all.joinFirst(all.find("port:"), all.find("replicas", "fragments"));
-        return all.lines.stream().map(Concern::text).toList();
+        return summedUp(all.lines);
+    }
+
+    /**
+     * Of many concerns of one kind, only the first ones get a line. One more line counts the rest.
+     */
+    static List<String> summedUp(List<Concern> concerns) {
+        Map<String, Long> counts =
+                concerns.stream()
+                        .collect(
+                                Collectors.groupingBy(ProblemLines::kindOf, Collectors.counting()));
+        Map<String, Integer> seen = new HashMap<>();
+        List<String> lines = new ArrayList<>();
+        for (Concern concern : concerns) {
+            String kind = kindOf(concern);
+            long count = counts.getOrDefault(kind, 0L);
+            int number = seen.merge(kind, 1, Integer::sum);
+            if (count <= NAMES_MAX || number <= SHOWN_OF_MANY || !MANY.containsKey(kind)) {
+                lines.add(concern.text());
+            } else if (number == SHOWN_OF_MANY + 1) {
+                lines.add("%d more %s".formatted(count - SHOWN_OF_MANY, MANY.get(kind)));
+            }
+        }
+        return lines;
+    }
+
+    private static String kindOf(Concern concern) {
+        return concern.key().split(":", 2)[0];
+    }
+
+    /** The names of few nodes, or the number of many. */
+    static String nodes(List<String> names) {
+        return names.size() > NAMES_MAX ? names.size() + " nodes" : String.join(", ", names);
     }
 
     private void joinSpace(ClusterHealth health) {
@@ -50,8 +110,7 @@ final class ProblemLines {
                         .filter(ClusterHealth::isAlmostFull)
                         .map(health::name)
                         .toList();
-        String where =
-                names.size() > NAMES_MAX ? names.size() + " nodes" : String.join(", ", names);
+        String where = nodes(names);
         String level =
                 find("space:90").isEmpty()
                         ? "less than 20 % of all space is free"

@@ -47,6 +47,22 @@ final class ClusterHealthTest {
         assertTrue(health().isHealthy());
     }
 
+    @Test
+    void aLostRackTakesFourLinesAndHidesNoOtherProblem() {
+        for (int i = 1; i <= 120; i++) {
+            status.addNodesBuilder()
+                    .setNode(i)
+                    .setName("n" + i)
+                    .setState(i <= 40 ? NodeState.SILENT : NodeState.UP)
+                    .setDiskErrors(i / 120);
+        }
+        assertEquals(
+                List.of(
+                        "37 more nodes are down: see keelfs node list",
+                        "n120 had 1 disk error: look at its disk"),
+                health().attention().stream().skip(3).toList());
+    }
+
     private MemberStatus.Builder member(String name) {
         return status.addMembersBuilder().setMember(MetadataMember.newBuilder().setName(name));
     }

@@ -1,5 +1,7 @@
 package org.keelfs.cli.admin;
 
+import java.util.Comparator;
+import java.util.List;
 import java.util.concurrent.Callable;
 import org.keelfs.base.Endpoints;
 import org.keelfs.base.Plural;
@@ -20,6 +22,7 @@ import org.keelfs.report.SessionReport;
 import org.keelfs.report.SnapshotReport;
 import org.keelfs.report.Units;
 import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.proto.MetadataProto.NodeState;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 import picocli.CommandLine.Command;
@@ -36,6 +39,8 @@ import picocli.CommandLine.Option;
             "Ends with exit code 8 otherwise."
         })
 public final class StatusCommand implements Callable<Integer> {
+    /** More nodes are summed up. */
+    private static final int NODES_SHOWN_MAX = 12;
 
     @Mixin AdminOptions admin = new AdminOptions();
 
@@ -107,11 +112,20 @@ public final class StatusCommand implements Callable<Integer> {
     private static void print(StatusReply status) {
         var health = new ClusterHealth(status);
         System.out.println(health.summary());
-        nodes(status).print();
+        boolean isLarge = status.getNodesCount() > NODES_SHOWN_MAX;
+        List<String> problems = health.attention().stream().skip(1).toList();
+        if (isLarge) {
+            problems.forEach(System.out::println);
+            printSummedUp(health);
+        } else {
+            nodes(status).print();
+        }
         if (status.getMembersCount() > 1) {
             metadataServers(status).print();
         }
-        health.attention().stream().skip(1).forEach(System.out::println);
+        if (!isLarge) {
+            problems.forEach(System.out::println);
+        }
         status.getVolumeRemovalsList()
                 .forEach(each -> System.out.println("volume " + VolumeListing.describe(each)));
         QuotaReport.alerts(status).forEach(alert -> System.out.println(alert.text()));
@@ -135,6 +149,46 @@ public final class StatusCommand implements Callable<Integer> {
                 status.getGarbageChunks(),
                 status.getGarbageChunks() < MessageLimits.GARBAGE_COUNTED_MAX ? "" : " or more",
                 status.getLeases());
+    }
+
+    private static void printSummedUp(ClusterHealth health) {
+        List<NodeStatus> all = health.status().getNodesList();
+        List<NodeStatus> notable =
+                all.stream()
+                        .filter(health::isNotable)
+                        .sorted(Comparator.comparing(node -> node.getState() == NodeState.UP))
+                        .limit(NODES_SHOWN_MAX)
+                        .toList();
+        if (!notable.isEmpty()) {
+            nodes(StatusReply.newBuilder().addAllNodes(notable).build()).print();
+        }
+        List<NodeStatus> up = all.stream().filter(node -> node.getState() == NodeState.UP).toList();
+        var used =
+                up.stream()
+                        .filter(node -> node.getTotalBytes() > 0)
+                        .mapToLong(node -> 100 - 100 * node.getFreeBytes() / node.getTotalBytes())
+                        .summaryStatistics();
+        System.out.printf(
+                "%d of %d nodes are up%s; keelfs node list shows all%n",
+                up.size(),
+                all.size(),
+                used.getCount() == 0
+                        ? ""
+                        : ": %s of %s free, fullest disk %d %%, %s/s"
+                                .formatted(
+                                        Units.bytes(
+                                                up.stream()
+                                                        .mapToLong(NodeStatus::getFreeBytes)
+                                                        .sum()),
+                                        Units.bytes(
+                                                up.stream()
+                                                        .mapToLong(NodeStatus::getTotalBytes)
+                                                        .sum()),
+                                        used.getMax(),
+                                        Units.bytes(
+                                                up.stream()
+                                                        .mapToLong(NodeStatus::getBytesPerSecond)
+                                                        .sum())));
     }
 
     /** The table of the metadata servers. */
