@@ -8,6 +8,7 @@ import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -55,6 +56,9 @@ final class LeaseQueues {
     private long leaseCount;
     private long leasesMax;
 
+    /** When leases were last recalled for lack of room. */
+    private OptionalLong crowdedNs = OptionalLong.empty();
+
     /** Sessions may still reclaim leases. A request passes only by a lease of its own session. */
     private boolean grace;
 
@@ -85,6 +89,10 @@ final class LeaseQueues {
 
     long leasesMax() {
         return leasesMax;
+    }
+
+    OptionalLong crowdedNs() {
+        return crowdedNs;
     }
 
     void setLeasesMax(long count) {
@@ -534,6 +542,7 @@ final class LeaseQueues {
         if (leaseCount <= leasesMax) {
             return;
         }
+        crowdedNs = OptionalLong.of(nowNs);
         long surplus = -leasesMax;
         for (LeaseSession session : sessions) {
             surplus += session.kept();

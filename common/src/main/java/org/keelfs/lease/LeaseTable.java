@@ -415,6 +415,13 @@ public final class LeaseTable {
         return queues.isContended(id, nowNs);
     }
 
+    /** The limit of all leases if some were recalled for it since this time, or else 0. */
+    public long reachedLimit(long sinceNs) {
+        return queues.crowdedNs().stream().anyMatch(atNs -> atNs - sinceNs > 0)
+                ? queues.leasesMax()
+                : 0;
+    }
+
     /** Changes {@link LeaseTableConfig#leasesMax}. The next tick recalls a surplus. */
     public void setLeasesMax(long count) {
         queues.setLeasesMax(count);

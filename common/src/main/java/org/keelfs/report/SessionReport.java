@@ -30,15 +30,18 @@ public final class SessionReport {
 
     /** The lines for {@code keelfs status}. */
     public static List<String> lines(StatusReply status) {
-        var lines = new ArrayList<String>();
-        alerts(status).forEach(alert -> lines.add(alert.text()));
+        var all = new ArrayList<>(alerts(status));
         for (MountStatus mount : status.getMountsList()) {
             if (mount.getSuspended()) {
-                lines.add(
-                        "%s is suspended, and resumes when its host returns; if it never will: keelfs session evict %d"
-                                .formatted(name(mount), mount.getSession()));
+                all.add(
+                        new Concern(
+                                "suspended:" + mount.getSession(),
+                                "%s is suspended, and resumes when its host returns; if it never will: keelfs session evict %d"
+                                        .formatted(name(mount), mount.getSession()),
+                                Duration.ZERO));
             }
         }
+        var lines = new ArrayList<>(ProblemLines.summedUp(all));
         if (status.getFormat() == 0) {
             lines.add(
                     "unreachable mounts are evicted, not suspended, until all metadata servers run release 0.2.0 or later");
@@ -58,6 +61,18 @@ public final class SessionReport {
             if (!mount.getSuspended() && mount.getRecallMs() >= STUCK_MS) {
                 alerts.add(stuck(mount));
             }
+        }
+        if (status.getLeaseLimit() > 0) {
+            alerts.add(
+                    new Concern(
+                            "leases",
+                            "leases are recalled for lack of room, so mounts cache less: the limit is %,d; %s"
+                                    .formatted(
+                                            status.getLeaseLimit(),
+                                            status.getLeaseLimit() < 1_000_000
+                                                    ? "raise the setting heap of all metadata servers"
+                                                    : "lower inodes-max on the mounts that scan many files"),
+                            Duration.ofHours(1)));
         }
         for (var each : status.getThrottledList()) {
             String text =

@@ -307,7 +307,12 @@ public final class Rpcs {
 
     /** Node to metadata server. */
     public static final Rpc<ChunkReportRequest, ChunkReportReply> CHUNK_REPORT =
-            add(RpcMethod.CHUNK_REPORT, ChunkReportRequest.class, ChunkReportReply.class, ROUTINE);
+            add(
+                    RpcMethod.CHUNK_REPORT,
+                    ChunkReportRequest.class,
+                    ChunkReportReply.class,
+                    ROUTINE,
+                    ONE_AT_A_TIME);
 
     /** File locks. Never waits. */
     public static final Rpc<LockRequest, LockReply> LOCK =

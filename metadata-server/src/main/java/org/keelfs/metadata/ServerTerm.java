@@ -58,7 +58,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ServerTerm.class);
 
     /** With more leases a full collection takes nearly as long as an election timeout. */
-    private static final long LEASES_MAX = 1_000_000;
+    private static final long LEASES_MAX = 1 << 20;
 
     /** Leases may take a third of the heap. */
     private static final int LEASES_HEAP_SHARE = 3;

@@ -24,6 +24,7 @@ import org.keelfs.metadata.audit.AuditService;
 import org.keelfs.metadata.fsck.Fsck;
 import org.keelfs.metadata.fsck.ReplicaQuery;
 import org.keelfs.metadata.fsck.RowRepairs;
+import org.keelfs.metadata.gc.ChunkReports;
 import org.keelfs.metadata.gc.Fencer;
 import org.keelfs.metadata.gc.Garbage;
 import org.keelfs.metadata.gc.RemovalDriver;
@@ -237,7 +238,7 @@ public final class TermServices {
         add(new AuditService(log, audit, around.readers())::addTo, audit::tick);
         addVolumes(around.readers());
 
-        NodeArrival arrival = addNodes(census, missedWrites);
+        NodeArrival arrival = addNodes(census, missedWrites, around.readers());
         handler = new MetadataService(executor, routes, leases, marks, arrival, sessions);
     }
 
@@ -309,7 +310,8 @@ public final class TermServices {
                 () -> healer.resizes().tick(readers));
     }
 
-    private NodeArrival addNodes(ReplicaCensus census, MissedWriteTracker missedWrites) {
+    private NodeArrival addNodes(
+            ReplicaCensus census, MissedWriteTracker missedWrites, Executor readers) {
         var arrival = new NodeArrival(nodes, context.clock());
         var probes = new NodeProbes(context.executor(), context.clock(), nodes, links);
         add(
@@ -317,13 +319,15 @@ public final class TermServices {
                                 context,
                                 nodes,
                                 garbage,
+                                new ChunkReports(context, garbage, readers),
                                 epochs,
                                 issuer,
                                 healer,
                                 marks,
                                 sessions.budgets())
                         ::addTo,
-                missedWrites::record,
+                missedWrites::tick,
+                garbage::tick,
                 arrival::tick);
         add(new NodeAdminService(context, nodes, census, probes, healer)::addTo, probes::tick);
         return arrival;
@@ -353,8 +357,7 @@ public final class TermServices {
 
     private Garbage garbage(Fencer fencer, Packing packing) {
         return new Garbage(
-                log,
-                context.executor(),
+                context,
                 nodes,
                 epochs,
                 fencer,

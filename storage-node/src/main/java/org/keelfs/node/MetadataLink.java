@@ -3,6 +3,7 @@ package org.keelfs.node;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.keelfs.base.Errno;
@@ -16,7 +17,7 @@ import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.NonVotingCodec;
-import org.keelfs.wire.proto.MetadataProto.ChunkReportRequest;
+import org.keelfs.wire.proto.MetadataProto.DropChunk;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -56,15 +57,6 @@ final class MetadataLink implements AutoCloseable {
      */
     private static final long BUSY_NS = TimeUnit.SECONDS.toNanos(30);
 
-    /** Reports only find forgotten chunks. Orders to drop chunks come with heartbeats. */
-    private static final long REPORT_INTERVAL_NS = TimeUnit.MINUTES.toNanos(10);
-
-    /**
-     * Chunks of one part of a report. The server reads a row for each, while all mounts wait. One
-     * part follows each heartbeat, so a long report delays no heartbeat.
-     */
-    private static final int REPORT_CHUNKS = 4_096;
-
     private final LeaderFinder server;
     private final StoreReports reports;
     private final PeerChecks peers;
@@ -82,12 +74,7 @@ final class MetadataLink implements AutoCloseable {
     private int node;
     private long heartbeatMs = FIRST_HEARTBEAT_MS;
 
-    /** When the next report is due. This time stays in the past until the last part is sent. */
-    private long reportDueNs = System.nanoTime();
-
-    /** The first chunk of the next part of a report. */
-    private long reportFrom;
-
+    private final ChunkReporter reporter;
     private final long startedAtNs = System.nanoTime();
     private boolean silent;
 
@@ -106,6 +93,7 @@ final class MetadataLink implements AutoCloseable {
             Consumer<Throwable> onFatal) {
         this.server = server;
         this.reports = reports;
+        this.reporter = new ChunkReporter(server, reports);
         this.peers = peers;
         this.sectors = sectors;
         this.drops = drops;
@@ -142,7 +130,7 @@ final class MetadataLink implements AutoCloseable {
             } else {
                 heartbeat();
             }
-            if (node != 0 && System.nanoTime() - reportDueNs >= 0) {
+            if (node != 0) {
                 report();
             }
             if (silent && node != 0) {
@@ -194,8 +182,7 @@ final class MetadataLink implements AutoCloseable {
                 server.address(),
                 heartbeatMs);
         if (!reply.getResumed()) {
-            reportFrom = 0;
-            reportDueNs = System.nanoTime();
+            reporter.begin();
         }
     }
 
@@ -250,20 +237,17 @@ final class MetadataLink implements AutoCloseable {
         drops.onTold(dropped);
         drops.onDrops(reply.getDropsList());
         dropping = reply.getDropsCount() >= MANY_DROPS;
+        if (reply.getReportDue()) {
+            reporter.begin();
+        }
     }
 
     private void report() throws InterruptedException {
-        List<Long> chunks = reports.chunksFrom(reportFrom, REPORT_CHUNKS);
-        boolean last = chunks.size() < REPORT_CHUNKS;
-        var request =
-                ChunkReportRequest.newBuilder().setNode(node).addAllChunks(chunks).setLast(last);
-        var reply = server.callAndWait(Rpcs.CHUNK_REPORT, request.build(), CALL_TIMEOUT_MS);
-        drops.onDrops(reply.getDropsList());
-        dropping |= reply.getDropsCount() >= MANY_DROPS;
-        reportFrom = last ? 0 : chunks.getLast() + 1;
-        if (last) {
-            reportDueNs = System.nanoTime() + REPORT_INTERVAL_NS;
+        List<DropChunk> orders = reporter.step(node);
+        if (!orders.isEmpty()) {
+            drops.onDrops(orders);
         }
+        dropping |= orders.size() >= MANY_DROPS;
     }
 
     private long heartbeatMaxMs() {
@@ -274,7 +258,11 @@ final class MetadataLink implements AutoCloseable {
     }
 
     private boolean awaitStop() throws InterruptedException {
-        if (wake.tryAcquire(Math.min(heartbeatMs, heartbeatMaxMs()), TimeUnit.MILLISECONDS)) {
+        long pauseMs = Math.min(heartbeatMs, heartbeatMaxMs());
+        // All nodes register with a new leader at once. The jitter spreads their heartbeats again.
+        if (wake.tryAcquire(
+                pauseMs - ThreadLocalRandom.current().nextLong(1 + pauseMs / 4),
+                TimeUnit.MILLISECONDS)) {
             int _ = wake.drainPermits();
         }
         return stopped;

@@ -5,6 +5,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
@@ -27,6 +28,7 @@ import org.keelfs.metadata.snapshot.SnapshotSummaries;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.namespace.Restores;
+import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.SessionReport;
 import org.keelfs.rpc.RpcPeer;
 import org.keelfs.schema.Counter;
@@ -47,6 +49,8 @@ import org.keelfs.wire.proto.SnapshotProto.SnapshotCounts;
  * Confined to the service's executor.
  */
 public final class ClusterStatus {
+    private static final long RECALLS_SHOWN_NS = TimeUnit.MINUTES.toNanos(10);
+
     private final MetadataLog log;
     private final Clock clock;
     private final NodeTable nodes;
@@ -87,6 +91,8 @@ public final class ClusterStatus {
                 StatusReply.newBuilder()
                         .setSessions(leases.sessionCount())
                         .setLeases(leases.leaseCount())
+                        .setLeaseLimit(
+                                (int) leases.reachedLimit(clock.nanoTime() - RECALLS_SHOWN_NS))
                         .setMetadataTotalBytes(disk.totalBytes())
                         .setMetadataFreeBytes(disk.freeBytes())
                         .setHealingChunks(healer.movingChunks())
@@ -158,7 +164,12 @@ public final class ClusterStatus {
         sessions.all().stream()
                 .map(session -> mount(session, now))
                 .sorted(
-                        Comparator.comparing(SessionReport::isNotable)
+                        Comparator.comparing(ClusterHealth::hasProblem)
+                                .thenComparing(SessionReport::isNotable)
+                                .thenComparing(
+                                        mount ->
+                                                mount.getWaitsCount() > 0
+                                                        || mount.getAddress().isEmpty())
                                 .thenComparingLong(ClusterStatus::traffic)
                                 .reversed())
                 .limit(MessageLimits.MOUNTS_SHOWN_MAX)
@@ -293,8 +304,8 @@ public final class ClusterStatus {
 
     private PackCounts packs() {
         PackTotals totals = log.read(tables -> tables.packs().totals());
-        long incomplete = census.packs().incomplete();
-        long unreadable = census.packs().unreadable();
+        long incomplete = census.incompletePacks();
+        long unreadable = census.unreadablePacks();
         // The census may name packs that are deleted by now. A part must not exceed the whole.
         return PackCounts.newBuilder()
                 .setPacks(Math.max(totals.packs(), incomplete))

@@ -3,6 +3,7 @@ package org.keelfs.metadata.fsck;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -10,6 +11,8 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Gatherers;
 import org.keelfs.base.Plural;
 import org.keelfs.metadata.nodes.NodeNames;
 import org.keelfs.metadata.nodes.NodeTable;
@@ -33,16 +36,39 @@ final class AntiEntropy implements Runnable, TableCheck.Steps {
     /** Pause after a failure. The same comparison is due again then. */
     private static final long RETRY_S = 30;
 
+    /** A comparison of nodes runs for this long between two more urgent ones. */
+    private static final long TURN_NS = 2_000_000_000L;
+
+    /** Comparisons of nodes that may wait for each other. */
+    private static final int DEPTH_MAX = 3;
+
+    /** The daily comparison takes a tenth of the time. */
+    private static final int ROUTINE_PAUSE_FACTOR = 9;
+
     private final Fsck.Parts parts;
     private final Set<NodeId> nodes;
     private final Set<ChunkId> chunks;
     private final Map<NodeId, Set<ChunkId>> unrepaired = new HashMap<>();
     private final ReplicaCheck check;
     private long stepNs;
+    private final int depth;
+    private long turnNs;
+
+    /**
+     * Until then no other node goes first. One that is due again and again gets half of the time.
+     */
+    private long ownUntilNs;
+
+    private boolean isRoutine;
     private long repaired;
     private long left;
 
     AntiEntropy(Fsck.Parts parts, Set<NodeId> nodes, Set<ChunkId> chunks) {
+        this(parts, nodes, chunks, 1);
+    }
+
+    private AntiEntropy(Fsck.Parts parts, Set<NodeId> nodes, Set<ChunkId> chunks, int depth) {
+        this.depth = depth;
         this.parts = parts;
         this.nodes = nodes;
         this.chunks = chunks;
@@ -51,12 +77,10 @@ final class AntiEntropy implements Runnable, TableCheck.Steps {
 
     @Override
     public void run() {
-        long beganNs = parts.clock().nanoTime();
-        stepNs = beganNs;
+
         try {
             try {
-                compareChunks(beganNs);
-                compareNodes(beganNs);
+                compare();
             } catch (CancellationException e) {
                 throw e;
             } catch (RuntimeException e) {
@@ -68,24 +92,76 @@ final class AntiEntropy implements Runnable, TableCheck.Steps {
         }
     }
 
+    private void compare() throws InterruptedException {
+        long beganNs = parts.clock().nanoTime();
+        stepNs = beganNs;
+        ownUntilNs = beganNs;
+        compareChunks(beganNs);
+        if (!nodes.isEmpty()) {
+            compareNodes(beganNs);
+        }
+    }
+
     private void compareChunks(long beganNs) throws InterruptedException {
         heal(check.suspicious().check(List.copyOf(chunks)));
         report(table -> table.onChunksCompared(chunks, beganNs), "Replicas were behind");
     }
 
     private void compareNodes(long beganNs) throws InterruptedException {
-        if (!nodes.isEmpty()) {
-            String names = new NodeNames(parts.log().readCommitted(Tables::nodes)).of(nodes);
+        long settledEpoch = onExecutor(parts.healer()::settledEpoch);
+        isRoutine = onExecutor(() -> nodes.stream().noneMatch(parts.nodes()::wasAway));
+        Set<NodeId> done = new HashSet<>();
+        for (List<NodeId> members :
+                nodes.stream()
+                        .gather(Gatherers.windowFixed(NodeTable.COMPARED_TOGETHER))
+                        .toList()) {
+            Set<NodeId> batch = new LinkedHashSet<>(members);
+            String names = new NodeNames(parts.log().readCommitted(Tables::nodes)).of(batch);
             LOG.info("Comparing all replicas of {}", names);
             var all =
                     new ChunksOfNodes(
                             parts.log(),
-                            nodes,
-                            epoch(parts.healer()::settledEpoch),
-                            () -> epoch(parts.epochs()::last));
-            check.suspicious().run(all::next, this::heal);
-            report(table -> table.onCompared(nodes, beganNs), names + " had missed writes");
+                            batch,
+                            done,
+                            settledEpoch,
+                            () -> onExecutor(parts.epochs()::last));
+            turnNs = parts.clock().nanoTime();
+            check.suspicious()
+                    .run(
+                            all::next,
+                            found -> {
+                                heal(found);
+                                serveUrgent(batch, beganNs);
+                            });
+            report(table -> table.onCompared(batch, beganNs), names + " had missed writes");
+            done.addAll(batch);
         }
+    }
+
+    /**
+     * A comparison of many nodes takes hours. Missed writes and returned nodes must not wait for
+     * it.
+     */
+    private void serveUrgent(Set<NodeId> batch, long beganNs) throws InterruptedException {
+        long nowNs = parts.clock().nanoTime();
+        if (nowNs - turnNs < TURN_NS) {
+            return;
+        }
+        Set<NodeId> returned =
+                onExecutor(() -> parts.nodes().returnedSince(beganNs, nowNs)).stream()
+                        .filter(
+                                node ->
+                                        depth < DEPTH_MAX
+                                                && nowNs - ownUntilNs >= 0
+                                                && (isRoutine || !batch.contains(node)))
+                        .collect(Collectors.toSet());
+        Set<ChunkId> missed = onExecutor(() -> parts.nodes().chunksToCompare(nowNs));
+        if (!returned.isEmpty() || !missed.isEmpty()) {
+            new AntiEntropy(parts, returned, missed, depth + 1).compare();
+            stepNs = parts.clock().nanoTime();
+            ownUntilNs = returned.isEmpty() || isRoutine ? ownUntilNs : 2 * stepNs - nowNs;
+        }
+        turnNs = parts.clock().nanoTime();
     }
 
     /** One task takes both results, so no status sees the comparison without what it has left. */
@@ -113,8 +189,8 @@ final class AntiEntropy implements Runnable, TableCheck.Steps {
         left = 0;
     }
 
-    private long epoch(Supplier<Long> onExecutor) {
-        return CheckWaits.await(CompletableFuture.supplyAsync(onExecutor, parts.executor()));
+    private <T> T onExecutor(Supplier<T> task) {
+        return CheckWaits.await(CompletableFuture.supplyAsync(task, parts.executor()));
     }
 
     private void heal(List<Verdict> found) throws InterruptedException {
@@ -138,10 +214,15 @@ final class AntiEntropy implements Runnable, TableCheck.Steps {
         }
     }
 
-    /** Leaves half of the time to others. */
+    /** Leaves at least half of the time to others. */
     @Override
     public void onRows(int count) {
-        CheckWaits.pause(Duration.ofNanos(parts.clock().nanoTime() - stepNs));
+        long tookNs = parts.clock().nanoTime() - stepNs;
+        CheckWaits.pause(
+                Duration.ofNanos(
+                        Math.max(
+                                tookNs,
+                                isRoutine ? Math.min(TURN_NS, ROUTINE_PAUSE_FACTOR * tookNs) : 0)));
         stepNs = parts.clock().nanoTime();
     }
 }

@@ -23,6 +23,7 @@ import org.keelfs.schema.Tables;
 final class ChunksOfNodes {
     private final MetadataLog log;
     private final Set<NodeId> nodes;
+    private final Set<NodeId> done;
     private final long settledEpoch;
     private final LongSupplier lastEpoch;
     private NodeSetWalk walk = new NodeSetWalk(List.of());
@@ -30,13 +31,20 @@ final class ChunksOfNodes {
     private int walksLeft = 2;
 
     /**
+     * @param done nodes whose chunks were compared since that epoch. The first walk leaves them out
      * @param settledEpoch no move that is in flight commits in this epoch or an earlier one
      * @param lastEpoch the last epoch that the server has drawn
      */
-    ChunksOfNodes(MetadataLog log, Set<NodeId> nodes, long settledEpoch, LongSupplier lastEpoch) {
+    ChunksOfNodes(
+            MetadataLog log,
+            Set<NodeId> nodes,
+            Set<NodeId> done,
+            long settledEpoch,
+            LongSupplier lastEpoch) {
         this.settledEpoch = settledEpoch;
         this.log = log;
         this.nodes = nodes;
+        this.done = done;
         this.lastEpoch = lastEpoch;
     }
 
@@ -75,7 +83,10 @@ final class ChunksOfNodes {
                 .forEachCount(
                         each -> {
                             if (!each.nodeSet().isOfPacks()
-                                    && !Collections.disjoint(each.nodeSet().nodes(), nodes)) {
+                                    && !Collections.disjoint(each.nodeSet().nodes(), nodes)
+                                    && (sinceMin > 0
+                                            || Collections.disjoint(
+                                                    each.nodeSet().nodes(), done))) {
                                 sets.add(each.nodeSet());
                             }
                         });

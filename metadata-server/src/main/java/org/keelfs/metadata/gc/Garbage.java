@@ -2,21 +2,28 @@ package org.keelfs.metadata.gc;
 
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.SequencedMap;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.BiPredicate;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Clock;
 import org.keelfs.base.ThrottledLog;
+import org.keelfs.base.TokenBuckets;
 import org.keelfs.layout.Epochs;
 import org.keelfs.layout.Fences;
 import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.transaction.ChunkTransaction;
 import org.keelfs.model.ChunkId;
@@ -42,6 +49,28 @@ import org.slf4j.LoggerFactory;
 public final class Garbage {
     private static final Logger LOG = LoggerFactory.getLogger(Garbage.class);
 
+    /** Rows that one heartbeat reads at most. */
+    private static final int PAGE_ROWS = 1_024;
+
+    /** All heartbeats together read 10,000 rows a second at most. */
+    private static final long ROW_NS = 100_000;
+
+    /** Pages for one heartbeat of each node. A search of an empty table steps over deleted rows. */
+    private static final int ROUND_PAGES = 8;
+
+    /**
+     * Orders of one answer, times the nodes. Calls wait for the record of their acknowledgement.
+     */
+    private static final int ROUND_DROPS = 4_096;
+
+    /** Time for one order, and each node: 33,000 a second for 3 nodes, and 6,250 for 16 or more. */
+    private static final long ORDER_NS = 10_000;
+
+    private static final int PACED_NODES_MAX = 16;
+
+    /** So many nodes cannot all acknowledge at once. */
+    private static final long BURST_NS = 100_000_000;
+
     private final ThrottledLog limited = new ThrottledLog(LOG::info);
     private final MetadataLog log;
     private final Executor executor;
@@ -51,7 +80,21 @@ public final class Garbage {
     private final BiPredicate<ChunkRow, NodeId> needed;
     private final Supplier<Set<NodeId>> lost;
     private final Predicate<ChunkId> pending;
-    private final Map<NodeId, Long> cursors = new HashMap<>();
+    private final Clock clock;
+    private final TokenBuckets reads = new TokenBuckets(ROW_NS, PAGE_ROWS);
+    private final TokenBuckets orders = new TokenBuckets(ORDER_NS, BURST_NS / ORDER_NS);
+
+    /** The orders for the next heartbeats of each node. The next pass repeats lost ones. */
+    private final Map<NodeId, SequencedMap<ChunkId, Long>> queues = new HashMap<>();
+
+    /** Nodes that were lost, and so have missed orders. */
+    private final Set<NodeId> reportsDue = new HashSet<>();
+
+    /** The last chunk that the present pass has read. */
+    private long cursor;
+
+    private long heartbeats;
+
     private final Fences fences;
     private long orphans;
 
@@ -61,8 +104,7 @@ public final class Garbage {
      * @param pending whether an id is that of a fragment which may still get a row
      */
     public Garbage(
-            MetadataLog log,
-            Executor executor,
+            ServiceContext context,
             NodeTable nodes,
             Epochs epochs,
             Fencer fencer,
@@ -71,8 +113,9 @@ public final class Garbage {
             Predicate<ChunkId> pending) {
         this.lost = lost;
         this.pending = pending;
-        this.log = log;
-        this.executor = executor;
+        this.log = context.log();
+        this.executor = context.executor();
+        this.clock = context.clock();
         this.nodes = nodes;
         this.epochs = epochs;
         this.fencer = fencer;
@@ -83,6 +126,7 @@ public final class Garbage {
     /** The node has deleted these chunks. */
     public void onDropped(NodeId node, List<ChunkId> chunks) {
         if (!chunks.isEmpty()) {
+            chunks.forEach(queueOf(node)::remove);
             submit(new DroppedTransaction(node, chunks));
         }
     }
@@ -90,22 +134,71 @@ public final class Garbage {
     /** The next chunks that this node has to delete, behind those of the last answer. */
     public CompletableFuture<List<DropChunk>> dropsFor(NodeId node) {
         if (log.read(Restores::isPending)) {
+            queues.clear();
             return CompletableFuture.completedFuture(List.of());
         }
+        int count = nodes.all().size();
+        int weight = Math.min(count, PACED_NODES_MAX);
+        int dropsMax = ROUND_DROPS / weight;
+        SequencedMap<ChunkId, Long> queue = queueOf(node);
+        if (queue.size() < dropsMax && heartbeats++ % Math.ceilDiv(count, ROUND_PAGES) == 0) {
+            readPage();
+        }
+        long nowNs = clock.nanoTime();
+        if (queue.isEmpty() || !orders.hasTokens("", nowNs)) {
+            return CompletableFuture.completedFuture(List.of());
+        }
+        List<DropChunk> drops =
+                log.read(
+                        tables ->
+                                Stream.generate(queue::pollFirstEntry)
+                                        .limit(Math.min(dropsMax, queue.size()))
+                                        .map(
+                                                order ->
+                                                        drop(
+                                                                tables,
+                                                                order.getKey(),
+                                                                order.getValue()))
+                                        .toList());
+        orders.take("", (long) weight * drops.size(), nowNs);
+        return durable(drops);
+    }
+
+    private SequencedMap<ChunkId, Long> queueOf(NodeId node) {
+        return queues.computeIfAbsent(node, _ -> new LinkedHashMap<>());
+    }
+
+    /** One cursor serves all nodes, so the cost does not grow with their number. */
+    private void readPage() {
+        long nowNs = clock.nanoTime();
+        if (!reads.hasTokens("", nowNs)) {
+            return;
+        }
+        List<GarbageRow> rows = log.read(tables -> tables.garbageAfter(cursor, PAGE_ROWS));
+        reads.take("", rows.size(), nowNs);
+        cursor = rows.size() < PAGE_ROWS ? 0 : rows.getLast().chunk().value();
+        if (rows.isEmpty()) {
+            return;
+        }
         log.read(fences::nextGarbage).forEach(this::fence);
-        long from = cursors.getOrDefault(node, 0L);
-        List<GarbageRow> rows =
-                log.read(tables -> tables.garbageAfter(from, MessageLimits.DROPS_MAX));
-        boolean end = rows.size() < MessageLimits.DROPS_MAX;
-        cursors.put(node, end ? 0L : rows.getLast().chunk().value());
-        List<DropChunk> drops = new ArrayList<>();
-        leaveOutLost(rows);
         for (GarbageRow row : rows) {
-            if (fences.mayDrop(row) && row.replicas().contains(node)) {
-                drops.add(log.read(tables -> drop(tables, row.chunk(), row.floor())));
+            for (NodeId node : row.replicas().nodes()) {
+                if (fences.mayDrop(row) && queueOf(node).size() < MessageLimits.DROPS_MAX) {
+                    queueOf(node).put(row.chunk(), row.floor());
+                }
             }
         }
-        return durable(drops);
+        leaveOutLost(rows);
+    }
+
+    /** Notices lost nodes. Called several times a second. */
+    public void tick() {
+        reportsDue.addAll(lost.get());
+    }
+
+    /** Whether a node has come back that was lost. True once for each return. */
+    public boolean takeReportDue(NodeId node) {
+        return nodes.isAlive(node, clock.nanoTime()) && reportsDue.remove(node);
     }
 
     /**

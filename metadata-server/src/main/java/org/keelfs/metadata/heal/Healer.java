@@ -48,6 +48,9 @@ public final class Healer {
     /** Chunks that are looked at again in one batch, to begin their move. */
     private static final int TRIES = 64;
 
+    /** Large moves that begin together end together, and their seals would hold up other calls. */
+    private static final int LARGE_TRIES = 12;
+
     /** Chunks whose spare replicas are known. Those of others stay until the next report. */
     private static final int SPARES_MAX = 1_024;
 
@@ -281,15 +284,20 @@ public final class Healer {
                 beginResizes(nowNs);
             }
             beginLargeMoves(true, nowNs);
-            if (round.isWalked() && moving.wantsBatch()) {
+            if (round.isWalked() && moving.wantsBatch() && moving.hasSmallPlace(false)) {
                 beginMoves(chooser(nowNs), nowNs);
             }
         }
     }
 
     private void beginLargeMoves(boolean quiet, long nowNs) {
-        while (bytesPerSecond != 0 && moving.takeLarge(quiet) instanceof ChunkId chunk) {
-            MoveChooser chooser = chooser(nowNs);
+        MoveChooser chooser = null;
+        for (int i = 0;
+                i < LARGE_TRIES
+                        && bytesPerSecond != 0
+                        && moving.takeLarge(quiet) instanceof ChunkId chunk;
+                i++) {
+            chooser = chooser == null ? chooser(nowNs) : chooser;
             if (!resize(chunk, chooser, false, nowNs)) {
                 begin(chunk, chooser, false, nowNs);
             }
@@ -380,7 +388,7 @@ public final class Healer {
         if (row == null || !round.canMove(row, chooser)) {
             return; // The chunk or the nodes have changed since the walk.
         }
-        var move = Objects.requireNonNull(chooser.choose(row));
+        var move = Objects.requireNonNull(chooser.reusing(nodes.copysets()).choose(row));
         boolean fills = chooser.urgency(row) == MoveChooser.FILL;
         if (fills) {
             families.onMove(row, move);
@@ -434,7 +442,7 @@ public final class Healer {
                 || moving.waits(chunk)) {
             return false;
         }
-        ReplicaSet to = chooser.resize(row, resizes.wantedSize(row));
+        ReplicaSet to = chooser.reusing(nodes.copysets()).resize(row, resizes.wantedSize(row));
         if (to == null) {
             resizes.onTried(
                     chunk,
@@ -485,11 +493,7 @@ public final class Healer {
     }
 
     private CompletableFuture<OptionalLong> copy(ChunkRow row, Reseal reseal, boolean small) {
-        nodes.notePlaced(
-                new ReplicaSet(
-                        reseal.to().nodes().stream()
-                                .filter(node -> !row.replicas().contains(node))
-                                .toList()));
+        nodes.notePlaced(reseal.to().nodes(), row.replicas().nodes());
         return small
                 ? driver.moveIfSmall(row, reseal, bytesPerSecond)
                 : driver.change(row, reseal, bytesPerSecond).thenApply(OptionalLong::of);

@@ -234,6 +234,20 @@ final class HealingRound {
         sets.computeIfAbsent(urgency, _ -> new ArrayDeque<>()).add(set);
     }
 
+    private void giveNextTurn(int urgency, PendingSet set) {
+        Deque<PendingSet> queue = sets.get(urgency);
+        if (urgency != MoveChooser.FILL || queue == null) {
+            add(urgency, set);
+            return;
+        }
+        Deque<PendingSet> ahead = new ArrayDeque<>();
+        while (!queue.isEmpty() && ahead.size() < MoveChooser.FILLING_SETS_MAX - 1) {
+            ahead.push(queue.remove());
+        }
+        queue.push(set);
+        ahead.forEach(queue::push);
+    }
+
     private boolean wantsMore() {
         return !sets.isEmpty()
                 && (wishes.size() < WISHES_MAX || sets.firstKey() < wishes.first().urgency());
@@ -258,7 +272,7 @@ final class HealingRound {
         if (set.walk.isOver()) {
             unfinished |= unread > 0; // A chunk has left since the count, perhaps for a new set.
         } else if (canMove) {
-            add(urgency, new PendingSet(set.nodeSet, set.walk, unread));
+            giveNextTurn(urgency, new PendingSet(set.nodeSet, set.walk, unread));
         }
         return 1 + ids.size();
     }

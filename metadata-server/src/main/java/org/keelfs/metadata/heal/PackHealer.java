@@ -1,5 +1,6 @@
 package org.keelfs.metadata.heal;
 
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -22,8 +23,8 @@ import org.keelfs.metadata.placement.FragmentChooser;
 import org.keelfs.metadata.placement.MoveChooser;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
-import org.keelfs.model.ReplicaSet;
 import org.keelfs.namespace.Restores;
+import org.keelfs.schema.Fragment;
 import org.keelfs.schema.PackRow;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -221,7 +222,8 @@ public final class PackHealer {
 
     private void begin(long id, FragmentChooser chooser, long nowNs) {
         PackRow pack = context.log().read(tables -> tables.packs().pack(id));
-        FragmentChooser.FragmentMove move = pack == null ? null : round.moveOf(pack, chooser);
+        FragmentChooser.FragmentMove move =
+                pack == null ? null : round.moveOf(pack, chooser.reusing(nodes.copysets()));
         if (pack == null || move == null) {
             return; // The pack or the nodes have changed since the walk.
         }
@@ -256,7 +258,7 @@ public final class PackHealer {
                     new FsException(Errno.EAGAIN, "the pack is being rebuilt"));
         }
         markBad(pack.fragments().get(index).id());
-        var move = chooser().replace(pack, index);
+        var move = chooser().reusing(nodes.copysets()).replace(pack, index);
         return move.target() == null
                 ? CompletableFuture.failedFuture(new FsException(Errno.EIO, move.needs()))
                 : run(pack, move, bytesPerSecond == 0 ? Long.MAX_VALUE : bytesPerSecond);
@@ -266,7 +268,9 @@ public final class PackHealer {
             PackRow pack, FragmentChooser.FragmentMove move, long rate) {
         NodeId target = Objects.requireNonNull(move.target());
         rebuilding.add(pack.id());
-        nodes.notePlaced(new ReplicaSet(List.of(target)));
+        List<NodeId> set = new ArrayList<>(pack.fragments().stream().map(Fragment::node).toList());
+        set.set(move.index(), target);
+        nodes.notePlaced(set, set.stream().filter(node -> !node.equals(target)).toList());
         return driver.rebuild(pack, move.index(), target, rate)
                 .whenCompleteAsync(
                         (bytes, failure) -> {

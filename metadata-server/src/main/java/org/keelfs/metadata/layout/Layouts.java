@@ -168,7 +168,7 @@ public final class Layouts {
         public ReplicaSet position(int replicas, long epoch) {
             try {
                 ReplicaSet chosen = nodes.choose(replicas, epoch, clock.nanoTime());
-                nodes.notePlaced(chosen);
+                nodes.notePlaced(chosen.nodes(), List.of());
                 return chosen;
             } catch (FsException e) {
                 limited.say("position", "Cannot place a chunk: " + e.getMessage());

@@ -1,6 +1,7 @@
 package org.keelfs.metadata.nodes;
 
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -10,7 +11,9 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CancellationException;
+import java.util.stream.Stream;
 import org.keelfs.metadata.placement.Candidate;
+import org.keelfs.metadata.placement.Copysets;
 import org.keelfs.metadata.placement.MoveChooser;
 import org.keelfs.metadata.placement.Spread;
 import org.keelfs.model.ChunkId;
@@ -46,6 +49,8 @@ public final class CensusCount {
     long crowdedRacks;
     long crowdedHosts;
     long crowdedPacks;
+    long nonVotingChunks;
+    Copysets copysets = new Copysets(List.of());
 
     /** Copies what the count needs to know of the nodes. Runs on the service's executor. */
     CensusCount(NodeTable nodes, long nowNs) {
@@ -81,6 +86,12 @@ public final class CensusCount {
                             endIfInterrupted();
                             (set.nodeSet().isOfPacks() ? packSets : chunkSets).add(set);
                         });
+        copysets = new Copysets(Stream.concat(chunkSets.stream(), packSets.stream()).toList());
+        // Neighbouring keys have the same first node. Each round of healing gets the same order.
+        Comparator<NodeSetCount> mixed =
+                Comparator.comparingInt(set -> set.nodeSet().hashCode() * 0x9E3779B9);
+        chunkSets.sort(mixed);
+        packSets.sort(mixed);
         for (int at = 0; at < chunkSets.size(); at += CHOOSER_SETS) {
             var chooser = new MoveChooser(all, candidates, Set.of(), Map.of());
             for (NodeSetCount set :
@@ -94,6 +105,8 @@ public final class CensusCount {
         Map<NodeSet, Map<List<NodeId>, Long>> damaged = damaged(tables.packs());
         packSets.forEach(
                 set -> addShares(packs, set, damaged.getOrDefault(set.nodeSet(), Map.of())));
+        nonVotingChunks =
+                NodeSetShare.sum(chunks, each -> 2 * each.impaired().size() >= each.size());
         crowdedPacks =
                 NodeSetShare.sum(
                         packs,

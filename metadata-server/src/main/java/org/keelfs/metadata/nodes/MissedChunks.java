@@ -27,6 +27,12 @@ final class MissedChunks {
     }
 
     private final Map<ChunkId, Due> chunks = new HashMap<>();
+    private boolean isIncomplete;
+
+    /** Whether more chunks are about to be added. */
+    void setIncomplete(boolean incomplete) {
+        isIncomplete = incomplete;
+    }
 
     /**
      * Returns false when the list is full. A chunk keeps an earlier time of comparison, or checks
@@ -44,7 +50,7 @@ final class MissedChunks {
     }
 
     boolean isEmpty() {
-        return chunks.isEmpty();
+        return !isIncomplete && chunks.isEmpty();
     }
 
     long unrepaired() {
@@ -52,11 +58,16 @@ final class MissedChunks {
     }
 
     boolean hasAny(Predicate<ChunkId> counts) {
-        return chunks.keySet().stream().anyMatch(counts);
+        return isIncomplete || chunks.keySet().stream().anyMatch(counts);
     }
 
     boolean hasFailure() {
-        return chunks.values().stream().anyMatch(due -> due.reason != MissReason.EPOCH_CHANGED);
+        return isIncomplete
+                || chunks.values().stream().anyMatch(due -> due.reason != MissReason.EPOCH_CHANGED);
+    }
+
+    boolean isLong(long nowNs) {
+        return chunks.size() > NodeTable.MISSED_CHUNKS_MAX / 2 && due(nowNs).findAny().isPresent();
     }
 
     boolean isOverdue(long nowNs) {

@@ -1,7 +1,10 @@
 package org.keelfs.metadata.nodes;
 
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Objects;
+import java.util.SequencedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.keelfs.base.Clock;
@@ -24,23 +27,55 @@ import org.keelfs.wire.proto.MetadataProto.MountReport;
  * Schedules comparisons of the replicas that may have missed writes of a mount. A mount that dies
  * reports none, so the server compares the chunks of all files that the mount could write. Confined
  * to the service's executor.
- *
- * @param store submits a changed row to the log
  */
-public record MissedWriteTracker(
-        MetadataLog log,
-        Clock clock,
-        LeaseTable leases,
-        LockTable locks,
-        NodeTable nodes,
-        Consumer<NodeRow> store) {
-    private static final int LIMIT = NodeTable.MISSED_CHUNKS_MAX;
+public final class MissedWriteTracker {
+    /** Files that wait for the listing of their chunks. With more, all nodes are compared. */
+    private static final int FILES_MAX = 1_000_000;
+
+    /** Rows of one step: some milliseconds. */
+    private static final int STEP_ROWS = 512;
 
     /** Sessions of one connection whose files are read. A mount has one. */
     private static final int SESSIONS_MAX = 4;
 
+    private final MetadataLog log;
+    private final Clock clock;
+    private final LeaseTable leases;
+    private final LockTable locks;
+    private final NodeTable nodes;
+    private final Consumer<NodeRow> store;
+
+    /** The files whose chunks are not listed yet, each with its next position. */
+    private final SequencedMap<InodeId, Long> unlisted = new LinkedHashMap<>();
+
+    /**
+     * @param store submits a changed row to the log
+     */
+    public MissedWriteTracker(
+            MetadataLog log,
+            Clock clock,
+            LeaseTable leases,
+            LockTable locks,
+            NodeTable nodes,
+            Consumer<NodeRow> store) {
+        this.log = log;
+        this.clock = clock;
+        this.leases = leases;
+        this.locks = locks;
+        this.nodes = nodes;
+        this.store = store;
+    }
+
+    /** Lists further chunks of dead mounts. Called ten times a second. */
+    public void tick() {
+        if (!unlisted.isEmpty() && !nodes.hasLongList(clock.nanoTime())) {
+            listChunks(STEP_ROWS);
+        }
+        record();
+    }
+
     /** Records in the rows of the nodes which comparisons are due, for the next leader. */
-    public void record() {
+    private void record() {
         for (NodeTable.Node node : nodes.all()) {
             NodeRow before = node.row();
             NodeRow row = nodes.updateRow(before.id(), clock);
@@ -96,23 +131,19 @@ public record MissedWriteTracker(
     }
 
     private void onSilent(SessionId session) {
-        List<InodeId> files = new ArrayList<>(leases.writable(session, LIMIT));
-        files.addAll(log.read(tables -> sharedDevices(tables, session)));
-        List<ChunkRow> rows = log.read(tables -> chunksOf(tables, files));
-        long nowNs = clock.nanoTime();
-        if (files.size() >= LIMIT || rows.size() >= LIMIT) {
-            compareAll(nowNs);
+        if (unlisted.size() >= FILES_MAX) {
+            compareAll(clock.nanoTime());
             return;
         }
-        for (ChunkRow row : rows) {
-            row.replicas().nodes().forEach(node -> nodes.onMissed(node, row.id(), nowNs));
-        }
+        leases.writable(session, Integer.MAX_VALUE).forEach(file -> unlisted.put(file, 0L));
+        log.read(tables -> sharedDevices(tables, session)).forEach(file -> unlisted.put(file, 0L));
+        listChunks(NodeTable.MISSED_CHUNKS_MAX);
     }
 
     /** The host of a shared block device has a lock on it, and no lease. */
     private List<InodeId> sharedDevices(Tables tables, SessionId session) {
         return locks.used(session).stream()
-                .limit(LIMIT)
+                .limit(NodeTable.MISSED_CHUNKS_MAX)
                 .filter(
                         id ->
                                 tables.inode(id) instanceof InodeRow file
@@ -120,15 +151,29 @@ public record MissedWriteTracker(
                 .toList();
     }
 
-    private static List<ChunkRow> chunksOf(Tables tables, List<InodeId> files) {
+    private void listChunks(int rowsMax) {
+        long nowNs = clock.nanoTime();
+        for (ChunkRow row : log.read(tables -> nextChunks(tables, rowsMax))) {
+            row.replicas().nodes().forEach(node -> nodes.onMissed(node, row.id(), nowNs));
+        }
+        nodes.setListing(!unlisted.isEmpty());
+    }
+
+    private List<ChunkRow> nextChunks(Tables tables, int rowsMax) {
         List<ChunkRow> rows = new ArrayList<>();
-        for (int i = 0; i < files.size() && rows.size() < LIMIT; i++) {
-            for (ChunkMapEntry position : tables.chunkMapFrom(files.get(i), 0, LIMIT)) {
-                ChunkRow row = tables.chunk(position.chunk());
-                if (row != null) {
-                    rows.add(row);
-                }
+        int left = rowsMax;
+        while (left > 0 && !unlisted.isEmpty()) {
+            var file = unlisted.pollFirstEntry();
+            List<ChunkMapEntry> positions =
+                    tables.chunkMapFrom(file.getKey(), file.getValue(), left);
+            positions.stream()
+                    .map(position -> tables.chunk(position.chunk()))
+                    .filter(Objects::nonNull)
+                    .forEach(rows::add);
+            if (positions.size() == left) {
+                unlisted.putLast(file.getKey(), positions.getLast().index() + 1);
             }
+            left -= 1 + positions.size();
         }
         return rows;
     }

@@ -3,6 +3,7 @@ package org.keelfs.metadata.nodes;
 import com.google.protobuf.ByteString;
 import java.util.Collection;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -19,11 +20,14 @@ import org.keelfs.base.Clock;
 import org.keelfs.metadata.monitor.ClockDifference;
 import org.keelfs.metadata.nodes.MissedChunks.MissReason;
 import org.keelfs.metadata.placement.Candidate;
+import org.keelfs.metadata.placement.Copysets;
+import org.keelfs.metadata.placement.FragmentPlacement;
 import org.keelfs.metadata.placement.PlaceableSpace;
 import org.keelfs.metadata.placement.Placement;
 import org.keelfs.metrics.Latencies;
 import org.keelfs.metrics.RecentLatencies;
 import org.keelfs.model.ChunkId;
+import org.keelfs.model.ErasureCode;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.rpc.RpcPeer;
@@ -38,6 +42,9 @@ import org.keelfs.wire.proto.NodeProto.SignedCapability;
 public final class NodeTable {
     /** Chunks that are listed for one node. With more, all of its replicas are compared. */
     public static final int MISSED_CHUNKS_MAX = 4_096;
+
+    /** Nodes in one batch of a comparison. A failover repeats no batch that has ended. */
+    public static final int COMPARED_TOGETHER = 8;
 
     /** Heartbeats that may be missing: one lost, one late. */
     private static final int MISSED_MAX = 3;
@@ -62,6 +69,11 @@ public final class NodeTable {
     /** A running node has this long to find a new leader, also if its heartbeats are quick. */
     private static final long FIND_LEADER_NS = TimeUnit.SECONDS.toNanos(5);
 
+    /** For each node, so much of a term goes to handshakes and to the reclaims of mounts. */
+    private static final long HANDSHAKE_NS = TimeUnit.MILLISECONDS.toNanos(250);
+
+    private static final long CROWDED_NS_MAX = TimeUnit.MINUTES.toNanos(2);
+
     private final long silenceNs;
 
     /**
@@ -73,6 +85,7 @@ public final class NodeTable {
     private long tickedNs;
     private final Map<NodeId, Node> nodes = new TreeMap<>();
     private final BadFragments badFragments = new BadFragments();
+    private Copysets copysets = new Copysets(List.of());
 
     /** The names without a valid certificate. */
     private final Set<String> revoked = new HashSet<>();
@@ -212,7 +225,8 @@ public final class NodeTable {
                 node.registered
                         ? !isAlive(row.id(), nowNs)
                         : node.next.wasAway
-                                || nowNs - listensSinceNs >= Math.max(silenceNs, FIND_LEADER_NS);
+                                || (nowNs - listensSinceNs >= Math.max(silenceNs, FIND_LEADER_NS)
+                                        && !isCrowded(nowNs));
         long sinceNs = clock.wallNs() - TimeUnit.MILLISECONDS.toNanos(row.comparison().lastMs());
         long dailyNs = nowNs + Math.clamp(COMPARE_NS - sinceNs, SETTLE_NS, COMPARE_NS);
         Comparison planned = node.registered ? node.next : new Comparison(dailyNs, false);
@@ -257,7 +271,7 @@ public final class NodeTable {
     /** A node that answers again has missed the writes in between. */
     void onProbed(NodeId id, boolean answered, long nowNs) {
         Node node = nodes.get(id);
-        if (node != null) {
+        if (node != null && (answered || !isCrowded(nowNs))) {
             if (answered && node.isUnreachable()) {
                 node.next = new Comparison(nowNs + SETTLE_NS, true);
             }
@@ -408,7 +422,19 @@ public final class NodeTable {
         return node != null
                 && node.registered
                 && !node.row.gone()
-                && nowNs - node.heardNs < silenceNs;
+                && (nowNs - node.heardNs < silenceNs
+                        || (isCrowded(nowNs)
+                                && node.heardNs - listensSinceNs >= 0
+                                && node.report.diskStalledMs() == 0));
+    }
+
+    /**
+     * Whether heartbeats and probes may still wait behind the first calls of a term. A late one
+     * must not cost a comparison of hours.
+     */
+    private boolean isCrowded(long nowNs) {
+        return nodes.size() > COMPARED_TOGETHER
+                && nowNs - listensSinceNs < Math.min(nodes.size() * HANDSHAKE_NS, CROWDED_NS_MAX);
     }
 
     /**
@@ -430,7 +456,45 @@ public final class NodeTable {
                 }
             }
         }
+        if (due.size() > COMPARED_TOGETHER && due.stream().anyMatch(this::wasAway)) {
+            due.removeIf(id -> !wasAway(id));
+        }
         return moreSoon && !overdue ? Set.of() : due;
+    }
+
+    /** Whether any replica of the node may have missed writes. */
+    public boolean wasAway(NodeId id) {
+        return nodes.get(id) instanceof Node node && node.next.wasAway;
+    }
+
+    /** The nodes that were away, and whose comparison has become due between these times. */
+    public List<NodeId> returnedSince(long sinceNs, long nowNs) {
+        return nodes.values().stream()
+                .filter(
+                        node ->
+                                node.next.wasAway
+                                        && node.next.atNs - sinceNs > 0
+                                        && nowNs - node.next.atNs >= 0)
+                .map(node -> node.row.id())
+                .filter(id -> answers(id, nowNs))
+                .toList();
+    }
+
+    /**
+     * Whether the chunks of a dead mount are still being listed. Each node may be behind meanwhile.
+     */
+    void setListing(boolean isListing) {
+        nodes.values().forEach(node -> node.missed.setIncomplete(isListing));
+    }
+
+    /** Whether a list of missed chunks that is being compared could soon overflow. */
+    boolean hasLongList(long nowNs) {
+        return nodes.values().stream()
+                .anyMatch(
+                        node ->
+                                !node.next.wasAway
+                                        && answers(node.row.id(), nowNs)
+                                        && node.missed.isLong(nowNs));
     }
 
     /** The replicas of these nodes were compared from this time on. */
@@ -474,10 +538,22 @@ public final class NodeTable {
         }
     }
 
-    /** Single chunks to compare now. Those of a node that was away wait for its comparison. */
+    /**
+     * Single chunks to compare now. Those of a node that was away wait for its comparison, unless
+     * that has several batches.
+     */
     public Set<ChunkId> chunksToCompare(long nowNs) {
+        boolean isLong =
+                nodes.values().stream()
+                                .filter(node -> node.next.wasAway && answers(node.row.id(), nowNs))
+                                .count()
+                        > COMPARED_TOGETHER;
         return nodes.values().stream()
-                .filter(node -> !node.next.wasAway && answers(node.row.id(), nowNs))
+                .filter(
+                        node ->
+                                !node.missed.isEmpty()
+                                        && (isLong || !node.next.wasAway)
+                                        && answers(node.row.id(), nowNs))
                 .flatMap(node -> node.missed.due(nowNs))
                 .limit(MISSED_CHUNKS_MAX)
                 .collect(Collectors.toUnmodifiableSet());
@@ -650,7 +726,38 @@ public final class NodeTable {
 
     /** {@link Placement#choose}. Draining and unreachable nodes are the last choice. */
     public ReplicaSet choose(int replicas, long seed, long nowNs) {
-        return Placement.choose(candidates(_ -> true, nowNs), lastChoices(), replicas, seed);
+        List<Candidate> all = candidates(_ -> true, nowNs);
+        return new ReplicaSet(
+                reuse(Placement.choose(all, lastChoices(), replicas, seed).nodes(), all, seed));
+    }
+
+    /** {@link FragmentPlacement#choose}. */
+    public List<NodeId> choose(ErasureCode code, long seed, long nowNs) {
+        List<Candidate> all = candidates(nowNs);
+        return reuse(FragmentPlacement.choose(all, code, seed), all, seed);
+    }
+
+    private List<NodeId> reuse(List<NodeId> proposal, List<Candidate> candidates, long seed) {
+        Map<NodeId, Candidate> usable = HashMap.newHashMap(candidates.size());
+        candidates.forEach(each -> usable.put(each.node(), each));
+        return copysets.reuse(
+                proposal,
+                id ->
+                        nodes.get(id) instanceof Node node && !isLastChoice(node)
+                                ? usable.get(id)
+                                : null,
+                seed);
+    }
+
+    /** The node sets in use. */
+    public Copysets copysets() {
+        return copysets;
+    }
+
+    /** The census has counted the node sets. */
+    public void onCounted(Copysets counted) {
+        counted.inherit(copysets);
+        copysets = counted;
     }
 
     /** Bytes of files with this many replicas that {@link #choose} can still place. */
@@ -709,11 +816,15 @@ public final class NodeTable {
                 isAlive(node.row.id(), nowNs));
     }
 
-    /** Counts a new chunk as load of its nodes. */
-    public void notePlaced(ReplicaSet replicas) {
-        for (NodeId id : replicas.nodes()) {
-            Node node = nodes.get(id);
-            if (node != null) {
+    /**
+     * A chunk or a pack is on its way to a node set. It counts as load of the nodes that join.
+     *
+     * @param staying the members that have it already
+     */
+    public void notePlaced(List<NodeId> set, List<NodeId> staying) {
+        copysets.add(set);
+        for (NodeId id : set) {
+            if (!staying.contains(id) && nodes.get(id) instanceof Node node) {
                 node.load += 1;
             }
         }

@@ -1,6 +1,7 @@
 package org.keelfs.metadata.nodes;
 
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
@@ -10,6 +11,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Futures;
 import org.keelfs.metadata.log.MetadataLog;
@@ -28,6 +30,11 @@ public final class ReplicaCensus {
 
     /** Pause between two counts. */
     private static final long PAUSE_NS = 5_000_000_000L;
+
+    /**
+     * A pause is also this many times as long as the count: release 0.1.0 made any number of sets.
+     */
+    private static final int PAUSE_FACTOR = 20;
 
     /**
      * The chunks that the cluster would lose without a node.
@@ -56,6 +63,15 @@ public final class ReplicaCensus {
 
     private CensusCount counted;
     private long dueNs;
+    private @Nullable Shortage shortage;
+
+    /** The sums for the status, and the nodes that answered then. */
+    private record Shortage(
+            Set<NodeId> answering,
+            SortedMap<Short, Long> chunks,
+            long incompletePacks,
+            long unreadablePacks) {}
+
     private boolean counting;
     private boolean complete;
 
@@ -97,23 +113,44 @@ public final class ReplicaCensus {
         var committed = served.isEmpty() ? CompletableFuture.completedFuture(0L) : log.syncRead();
         var _ =
                 committed
-                        .thenApplyAsync(_ -> log.readCommitted(count::read), thread)
+                        .thenApplyAsync(
+                                _ -> {
+                                    long beganNs = context.clock().nanoTime();
+                                    var _ = log.readCommitted(count::read);
+                                    return context.clock().nanoTime() - beganNs;
+                                },
+                                thread)
                         .whenComplete(
-                                (_, failure) ->
+                                (tookNs, failure) ->
                                         context.executor()
-                                                .execute(() -> onCounted(count, served, failure)));
+                                                .execute(
+                                                        () ->
+                                                                onCounted(
+                                                                        count,
+                                                                        failure == null
+                                                                                ? tookNs
+                                                                                : 0,
+                                                                        served,
+                                                                        failure)));
     }
 
     private void onCounted(
-            CensusCount count, List<Consumer<CensusCount>> served, @Nullable Throwable failure) {
+            CensusCount count,
+            long tookNs,
+            List<Consumer<CensusCount>> served,
+            @Nullable Throwable failure) {
         counting = false;
-        dueNs = context.clock().nanoTime() + PAUSE_NS;
+        dueNs =
+                context.clock().nanoTime()
+                        + Math.clamp(PAUSE_FACTOR * tookNs, PAUSE_NS, PAUSE_FACTOR * PAUSE_NS);
         if (failure != null) {
             LOG.warn("Counting the chunks has failed: {}", Futures.cause(failure).toString());
             waiting.addAll(served);
             return;
         }
         counted = count;
+        shortage = null;
+        nodes.onCounted(count.copysets);
         complete = true;
         served.forEach(action -> action.accept(count));
         if (!waiting.isEmpty()) {
@@ -136,21 +173,48 @@ public final class ReplicaCensus {
 
     /** How many chunks miss replicas, those with the fewest first. */
     public SortedMap<Short, Long> shortOfReplicas() {
+        return shortage().chunks;
+    }
+
+    /** {@link PackCensus#incomplete}. */
+    public long incompletePacks() {
+        return shortage().incompletePacks;
+    }
+
+    /** {@link PackCensus#unreadable}. */
+    public long unreadablePacks() {
+        return shortage().unreadablePacks;
+    }
+
+    private Shortage shortage() {
         long nowNs = context.clock().nanoTime();
+        Set<NodeId> answering =
+                nodes.living(nowNs).stream()
+                        .filter(node -> nodes.answers(node, nowNs))
+                        .collect(Collectors.toSet());
+        if (shortage != null && shortage.answering.equals(answering)) {
+            return shortage;
+        }
         SortedMap<Short, Long> chunks =
                 new TreeMap<>(Comparator.comparingInt(Short::left).thenComparing(Short::of));
         for (NodeSetShare share : counted.chunks) {
-            int left = share.left(node -> nodes.answers(node, nowNs));
+            int left = share.left(answering::contains);
             if (left < share.size()) {
                 chunks.merge(new Short(left, share.size()), share.count(), Long::sum);
             }
         }
-        return chunks;
+        shortage =
+                new Shortage(
+                        answering,
+                        Collections.unmodifiableSortedMap(chunks),
+                        packs().incomplete(),
+                        packs().unreadable());
+        return shortage;
     }
 
     /** Chunks that have no majority, because too many of their replicas are non-voting. */
     public long nonVotingChunks() {
-        return count(each -> 2 * each.impaired().size() >= each.size());
+        return counted.nonVotingChunks;
     }
 
     private long count(Predicate<NodeSetShare> which) {

@@ -24,7 +24,6 @@ import org.keelfs.metadata.layout.Layouts;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeTable;
-import org.keelfs.metadata.placement.FragmentPlacement;
 import org.keelfs.metadata.transaction.DiscardFragmentsTransaction;
 import org.keelfs.metadata.transaction.DrawIdsTransaction;
 import org.keelfs.model.ChunkId;
@@ -32,7 +31,6 @@ import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.ErasureCode;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.NodeId;
-import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SectorRun;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.Packs;
@@ -128,7 +126,7 @@ public final class Packing {
     }
 
     private List<NodeId> place(ErasureCode code, long seed) {
-        return FragmentPlacement.choose(nodes.candidates(context.clock().nanoTime()), code, seed);
+        return nodes.choose(code, seed, context.clock().nanoTime());
     }
 
     /** Answers BEGIN_PACK. The session reaches the file. */
@@ -166,7 +164,7 @@ public final class Packing {
             return CompletableFuture.completedFuture(drafted.apply(equal, true));
         }
         List<NodeId> chosen = place(form.code(), epochs.draw());
-        nodes.notePlaced(new ReplicaSet(chosen));
+        nodes.notePlaced(chosen, List.of());
         return log.submitSynced(new DrawIdsTransaction(1 + chosen.size()))
                 .thenApplyAsync(
                         id -> {

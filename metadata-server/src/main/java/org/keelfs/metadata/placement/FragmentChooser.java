@@ -31,6 +31,7 @@ public final class FragmentChooser {
     private final Set<NodeId> leaving;
     private final Map<NodeId, NodeId> replacements;
     private final Predicate<ChunkId> bad;
+    private Copysets copysets = new Copysets(List.of());
 
     /**
      * A fragment that has to be rebuilt.
@@ -61,6 +62,12 @@ public final class FragmentChooser {
         this.leaving = leaving;
         this.replacements = replacements;
         this.bad = bad;
+    }
+
+    /** Makes the rebuilds prefer these sets. Returns this chooser. */
+    public FragmentChooser reusing(Copysets inUse) {
+        copysets = inUse;
+        return this;
     }
 
     /** The most urgent rebuild of a pack, or null. One that can begin comes first. */
@@ -148,12 +155,17 @@ public final class FragmentChooser {
                         code,
                         seed);
         if (target == null) {
-            target = FragmentPlacement.another(usable, staying, code, seed);
+            target = another(staying, code, seed);
         }
         // A fragment on a crowded host is better than none.
         return target != null || isGood(fragment)
                 ? target
                 : Placement.another(usable, staying, seed);
+    }
+
+    private @Nullable Candidate another(List<Candidate> staying, ErasureCode code, long seed) {
+        return copysets.another(
+                FragmentPlacement.allowed(usable, staying, code), staying, code.fragments(), seed);
     }
 
     private List<Candidate> others(PackRow pack, NodeId but) {
@@ -174,36 +186,55 @@ public final class FragmentChooser {
                         .toList();
         var spread = new Spread(members);
         FragmentMove filling = null;
-        double fullest = 0;
+        double best = 0;
+        boolean isSaturated = copysets.isSaturated(members, members.size());
         for (int i = 0; i < members.size(); i++) {
             Candidate out = members.get(i);
             boolean host = spread.onHostOf(out) > code.parity();
             if (host || spread.inRackOf(out) > code.parity()) {
                 List<Candidate> staying = others(pack, out.node());
                 var rest = new Spread(staying);
-                Candidate target = FragmentPlacement.another(usable, staying, code, pack.id());
+                Candidate target = another(staying, code, pack.id());
                 if (target != null && (host || rest.inRackOf(target) < rest.inRackOf(out))) {
                     return new FragmentMove(
                             host ? MoveChooser.HOST : MoveChooser.RACK, i, target.node(), "");
                 }
             }
-            if (out.fill() > fullest && emptier(pack, out) instanceof Candidate target) {
-                filling = new FragmentMove(MoveChooser.FILL, i, target.node(), "");
-                fullest = out.fill();
+            List<Candidate> emptier = emptier(pack, out);
+            if (!emptier.isEmpty()) {
+                // The packs of a set follow each other. Otherwise each move would make a new set.
+                List<Candidate> known =
+                        isSaturated
+                                ? copysets.completing(
+                                        emptier, others(pack, out.node()), members.size())
+                                : List.of();
+                double merit = out.fill() + (known.isEmpty() ? 0 : 1);
+                if (merit > best) {
+                    Candidate target =
+                            isSaturated
+                                    ? Objects.requireNonNull(
+                                            Placement.another(
+                                                    known.isEmpty() ? emptier : known,
+                                                    List.of(),
+                                                    pack.id()))
+                                    : emptier.getFirst();
+                    filling = new FragmentMove(MoveChooser.FILL, i, target.node(), "");
+                    best = merit;
+                }
             }
         }
         return filling;
     }
 
-    /** An emptier disk that spreads the pack no worse, or null. */
-    private @Nullable Candidate emptier(PackRow pack, Candidate out) {
+    /** The emptier disks that spread the pack no worse, the emptiest first. */
+    private List<Candidate> emptier(PackRow pack, Candidate out) {
         List<Candidate> emptier =
                 usable.stream()
                         .takeWhile(
                                 node -> out.fill() - node.fill() > MoveChooser.FILL_DIFFERENCE_MAX)
                         .toList();
         if (emptier.isEmpty()) {
-            return null;
+            return emptier;
         }
         List<Candidate> staying = others(pack, out.node());
         var rest = new Spread(staying);
@@ -213,7 +244,6 @@ public final class FragmentChooser {
                                 !Placement.isAmong(staying, node)
                                         && rest.inRackOf(node) <= rest.inRackOf(out)
                                         && rest.onHostOf(node) <= rest.onHostOf(out))
-                .findFirst()
-                .orElse(null);
+                .toList();
     }
 }

@@ -35,11 +35,14 @@ public final class FragmentPlacement {
     /** A node for one more fragment beside these, or null. */
     public static @Nullable Candidate another(
             List<Candidate> candidates, List<Candidate> staying, ErasureCode code, long seed) {
+        return Placement.another(allowed(candidates, staying, code), staying, seed);
+    }
+
+    /** The candidates whose host may have one more fragment. */
+    static List<Candidate> allowed(
+            List<Candidate> candidates, List<Candidate> staying, ErasureCode code) {
         var spread = new Spread(staying);
-        return Placement.another(
-                candidates.stream().filter(each -> spread.onHostOf(each) < code.parity()).toList(),
-                staying,
-                seed);
+        return candidates.stream().filter(each -> spread.onHostOf(each) < code.parity()).toList();
     }
 
     private static FsException refusal(List<Candidate> candidates, ErasureCode code) {

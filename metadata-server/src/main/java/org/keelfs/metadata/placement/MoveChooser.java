@@ -38,6 +38,9 @@ public final class MoveChooser {
     /** The used shares of two disks may differ by this. */
     static final double FILL_DIFFERENCE_MAX = 0.05;
 
+    /** Sets that rebalance at a time. A set that moves wholly adds none to those in use. */
+    public static final int FILLING_SETS_MAX = 32;
+
     /** The space that a family is assumed to take: some days of snapshots of a busy chunk. */
     private static final long FAMILY_BYTES = 1L << 30;
 
@@ -50,6 +53,7 @@ public final class MoveChooser {
     private final Map<NodeId, NodeId> replacements;
     private final Spread available;
     private final FamilyMoves families;
+    private Copysets copysets = new Copysets(List.of());
 
     /** Families on their way. More could make the emptier disk the fuller one. */
     private final long familiesMax;
@@ -109,6 +113,12 @@ public final class MoveChooser {
         this.leaving = leaving;
         this.replacements = replacements;
         this.available = new Spread(this.usable);
+    }
+
+    /** Makes the moves prefer these sets. Returns this chooser. */
+    public MoveChooser reusing(Copysets inUse) {
+        copysets = inUse;
+        return this;
     }
 
     /** How soon a replica of a chunk on these nodes has to move. */
@@ -241,8 +251,13 @@ public final class MoveChooser {
                                 .filter(c -> !leaving.contains(c.node()))
                                 .map(c -> grows && !FamilyMoves.hasRelatives(row) ? c : c.unused())
                                 .toList();
+        // A set of five has ten subsets of three.
+        long seed =
+                !grows && nodes.size() > Copysets.FEW_NODES
+                        ? row.replicas().hashCode()
+                        : row.keyId();
         while (chosen.size() < size) {
-            Candidate next = Placement.another(from, chosen, row.keyId());
+            Candidate next = copysets.another(from, chosen, size, seed);
             if (next == null) {
                 return null;
             }
@@ -268,31 +283,63 @@ public final class MoveChooser {
             }
         }
         var spread = new Spread(members);
-        for (Candidate out : members) {
+        for (Candidate out : urgency(replicas) < FILL ? members : List.<Candidate>of()) {
             Candidate target = another(targets, members, out.node(), seed);
             if (target != null && with(members, out.node(), target).isWiderThan(spread)) {
                 return new Move(out.node(), target.node());
             }
         }
-        return toEmptierDisk(members);
+        Move first = toEmptierDisk(members);
+        return first != null && copysets.isSaturated(members, members.size())
+                ? withItsSet(members, first, seed)
+                : first;
+    }
+
+    /** The chunks of a set follow each other. Otherwise each move would make a new set. */
+    private Move withItsSet(List<Candidate> members, Move first, long seed) {
+        for (Candidate out : fullestFirst(members)) {
+            for (Candidate target :
+                    copysets.completing(usable, without(members, out.node()), members.size())) {
+                if (evensOut(members, out, target)) {
+                    return new Move(out.node(), target.node());
+                }
+            }
+        }
+        // All sets that begin at once would choose the same emptiest disk.
+        Candidate out = Objects.requireNonNull(nodes.get(first.out()));
+        Candidate target =
+                Placement.another(
+                        usable.stream().filter(each -> evensOut(members, out, each)).toList(),
+                        List.of(),
+                        seed);
+        return target == null ? first : new Move(out.node(), target.node());
+    }
+
+    /** Otherwise one old disk would be emptied, and then be filled again from the others. */
+    private static List<Candidate> fullestFirst(List<Candidate> members) {
+        return members.stream()
+                .sorted(Comparator.comparingDouble(Candidate::fill).reversed())
+                .toList();
+    }
+
+    private static boolean isFuller(Candidate out, Candidate target) {
+        return out.alive() && out.fill() - target.fill() > FILL_DIFFERENCE_MAX;
+    }
+
+    private static boolean evensOut(List<Candidate> members, Candidate out, Candidate target) {
+        return isFuller(out, target)
+                && !Placement.isAmong(members, target)
+                && !new Spread(members).isWiderThan(with(members, out.node(), target));
     }
 
     private @Nullable Move toEmptierDisk(List<Candidate> members) {
-        var spread = new Spread(members);
-        // Otherwise one old disk would be emptied, and then be filled again from the others.
-        List<Candidate> fullestFirst =
-                members.stream()
-                        .sorted(Comparator.comparingDouble(Candidate::fill).reversed())
-                        .toList();
+        List<Candidate> fullestFirst = fullestFirst(members);
         for (Candidate target : usable) {
             boolean found = false;
             for (Candidate out : fullestFirst) {
-                if (out.alive() && out.fill() - target.fill() > FILL_DIFFERENCE_MAX) {
-                    found = true;
-                    if (!Placement.isAmong(members, target)
-                            && !spread.isWiderThan(with(members, out.node(), target))) {
-                        return new Move(out.node(), target.node());
-                    }
+                found |= isFuller(out, target);
+                if (evensOut(members, out, target)) {
+                    return new Move(out.node(), target.node());
                 }
             }
             if (!found) {
@@ -306,9 +353,9 @@ public final class MoveChooser {
         return replicas.nodes().stream().map(nodes::get).filter(Objects::nonNull).toList();
     }
 
-    private static @Nullable Candidate another(
+    private @Nullable Candidate another(
             List<Candidate> targets, List<Candidate> members, NodeId out, long seed) {
-        return Placement.another(without(targets, out), without(members, out), seed);
+        return copysets.another(without(targets, out), without(members, out), members.size(), seed);
     }
 
     private static List<Candidate> without(List<Candidate> nodes, NodeId out) {

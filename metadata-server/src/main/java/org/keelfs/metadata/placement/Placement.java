@@ -1,8 +1,8 @@
 package org.keelfs.metadata.placement;
 
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
@@ -49,19 +49,16 @@ public final class Placement {
                                     alive,
                                     candidates.size()));
         }
-        List<Candidate> order =
+        List<Candidate> roomy =
                 new ArrayList<>(candidates.stream().filter(Candidate::hasRoom).toList());
-        long livingWithRoom = order.stream().filter(Candidate::alive).count();
-        if (order.size() < replicas || livingWithRoom < majority) {
+        long livingWithRoom = roomy.stream().filter(Candidate::alive).count();
+        if (roomy.size() < replicas || livingWithRoom < majority) {
             throw new FsException(
                     Errno.ENOSPC,
                     "too few storage nodes have space: %d of %d, %d of them alive; needed: %d"
-                            .formatted(order.size(), candidates.size(), livingWithRoom, replicas));
+                            .formatted(roomy.size(), candidates.size(), livingWithRoom, replicas));
         }
-        order.sort(
-                Comparator.comparingDouble((Candidate c) -> -key(c, seed))
-                        .thenComparing(Candidate::node));
-        return new ReplicaSet(spread(order, lastChoices, replicas));
+        return new ReplicaSet(spread(roomy, lastChoices, replicas, seed));
     }
 
     /**
@@ -73,19 +70,22 @@ public final class Placement {
      */
     public static @Nullable Candidate another(
             List<Candidate> candidates, List<Candidate> staying, long seed) {
-        var spread = new Spread(staying);
-        return candidates.stream()
-                .filter(c -> c.alive() && c.hasRoom() && !isAmong(staying, c))
-                .min(leastUsed(spread).thenComparingDouble(c -> -key(c, seed)))
-                .orElse(null);
+        return best(
+                candidates.stream()
+                        .filter(c -> c.alive() && c.hasRoom() && !isAmong(staying, c))
+                        .toList(),
+                Set.of(),
+                new Spread(staying),
+                seed);
     }
 
     static boolean isAmong(List<Candidate> nodes, Candidate node) {
-        return nodes.stream().anyMatch(each -> each.node().equals(node.node()));
-    }
-
-    private static Comparator<Candidate> leastUsed(Spread spread) {
-        return Comparator.comparingInt(spread::inRackOf).thenComparingInt(spread::onHostOf);
+        for (Candidate each : nodes) {
+            if (each.node().equals(node.node())) {
+                return true;
+            }
+        }
+        return false;
     }
 
     /**
@@ -93,20 +93,38 @@ public final class Placement {
      * host. The last choices come after the other live nodes, and dead nodes after these.
      */
     private static List<NodeId> spread(
-            List<Candidate> order, Set<NodeId> lastChoices, int replicas) {
+            List<Candidate> roomy, Set<NodeId> lastChoices, int replicas, long seed) {
         List<NodeId> chosen = new ArrayList<>(replicas);
         var spread = new Spread(List.of());
-        Comparator<Candidate> better =
-                Comparator.comparing((Candidate c) -> !c.alive())
-                        .thenComparing(c -> lastChoices.contains(c.node()))
-                        .thenComparing(leastUsed(spread));
         while (chosen.size() < replicas) {
-            Candidate best = order.stream().min(better).orElseThrow();
-            order.remove(best);
+            Candidate best = Objects.requireNonNull(best(roomy, lastChoices, spread, seed));
+            roomy.remove(best);
             spread.add(best);
             chosen.add(best.node());
         }
         return chosen;
+    }
+
+    private static @Nullable Candidate best(
+            List<Candidate> nodes, Set<NodeId> lastChoices, Spread spread, long seed) {
+        Candidate best = null;
+        int bestRank = Integer.MAX_VALUE;
+        double bestKey = 0;
+        for (Candidate node : nodes) {
+            int rank =
+                    (node.alive() ? 0 : 1 << 17)
+                            | (lastChoices.contains(node.node()) ? 1 << 16 : 0)
+                            | spread.crowding(node);
+            if (rank <= bestRank) {
+                double key = key(node, seed);
+                if (rank < bestRank || key > bestKey) {
+                    best = node;
+                    bestRank = rank;
+                    bestKey = key;
+                }
+            }
+        }
+        return best;
     }
 
     private static double key(Candidate candidate, long seed) {

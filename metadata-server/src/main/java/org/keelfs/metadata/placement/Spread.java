@@ -1,6 +1,7 @@
 package org.keelfs.metadata.placement;
 
 import java.util.Collection;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.Map;
 
@@ -35,6 +36,14 @@ public final class Spread {
         return hosts.getOrDefault(hostOf(node), 0);
     }
 
+    /**
+     * Grows with the replicas in the rack of this node, and then with those on its host. Below
+     * 2^16.
+     */
+    int crowding(Candidate node) {
+        return (inRackOf(node) << 8) | onHostOf(node);
+    }
+
     /** Replicas on the host that has the most. */
     public int mostOnOneHost() {
         return hosts.values().stream().max(Integer::compare).orElse(0);
@@ -53,5 +62,12 @@ public final class Spread {
     /** Whether these replicas use more racks than the others, or as many and more hosts. */
     public boolean isWiderThan(Spread other) {
         return racks() > other.racks() || (racks() == other.racks() && hosts() > other.hosts());
+    }
+
+    /** Whether no loss of a rack or a host costs these replicas more than the others. */
+    boolean isAsSafeAs(Spread other) {
+        return !other.isWiderThan(this)
+                && mostOnOneHost() <= other.mostOnOneHost()
+                && Collections.max(racks.values()) <= Collections.max(other.racks.values());
     }
 }

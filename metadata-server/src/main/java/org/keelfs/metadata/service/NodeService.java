@@ -13,6 +13,7 @@ import org.keelfs.base.Endpoints;
 import org.keelfs.base.Plural;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.layout.Epochs;
+import org.keelfs.metadata.gc.ChunkReports;
 import org.keelfs.metadata.gc.Garbage;
 import org.keelfs.metadata.heal.Healer;
 import org.keelfs.metadata.layout.CapabilityIssuer;
@@ -62,6 +63,7 @@ public final class NodeService {
     private final Clock clock;
     private final NodeTable nodes;
     private final Garbage garbage;
+    private final ChunkReports reports;
     private final Epochs epochs;
     private final CapabilityIssuer issuer;
     private final Healer healer;
@@ -72,6 +74,7 @@ public final class NodeService {
             ServiceContext context,
             NodeTable nodes,
             Garbage garbage,
+            ChunkReports reports,
             Epochs epochs,
             CapabilityIssuer issuer,
             Healer healer,
@@ -83,6 +86,7 @@ public final class NodeService {
         this.clock = context.clock();
         this.nodes = nodes;
         this.garbage = garbage;
+        this.reports = reports;
         this.epochs = epochs;
         this.issuer = issuer;
         this.healer = healer;
@@ -254,7 +258,8 @@ public final class NodeService {
                             + Plural.of(request.getDamagedCount(), "damaged chunk"));
         }
         garbage.onDropped(id, request.getDroppedList().stream().map(ChunkId::new).toList());
-        reply.addAllKeys(issuer.keysFor(id, issuer.serverTimeMs()));
+        reply.addAllKeys(issuer.keysFor(id, issuer.serverTimeMs()))
+                .setReportDue(garbage.takeReportDue(id));
         long revokedMs = log.read(tables -> tables.counter(Counter.REVOKED_MS));
         if (revokedMs != request.getRevokedMs()) {
             reply.setRevokedMs(revokedMs);
@@ -329,7 +334,7 @@ public final class NodeService {
         }
         CallAnswers.send(
                 rpc,
-                garbage.onReport(id, request.getChunksList())
+                reports.check(id, request.getChunksList())
                         .thenApply(
                                 drops -> ChunkReportReply.newBuilder().addAllDrops(drops).build()));
     }

@@ -54,7 +54,7 @@ class ChunksOfNodesTest {
             put(log, COUNT + 1, 1, 1, 3, 4);
             // The move of the last chunk has drawn epoch 2, and commits during the walk.
             var epoch = new AtomicLong(2);
-            var chunks = new ChunksOfNodes(log, Set.of(new NodeId(2)), 1, epoch::get);
+            var chunks = new ChunksOfNodes(log, Set.of(new NodeId(2)), Set.of(), 1, epoch::get);
             var found = new ArrayList<>(chunks.next());
             put(log, COUNT, 2, 1, 2, 3);
             for (var page = chunks.next(); !page.isEmpty(); page = chunks.next()) {

@@ -1,18 +1,27 @@
 package org.keelfs.metadata.gc;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
+import java.lang.reflect.Proxy;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
+import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -24,6 +33,8 @@ import org.keelfs.layout.ChunkChange;
 import org.keelfs.layout.Epochs;
 import org.keelfs.metadata.layout.CapabilityIssuer;
 import org.keelfs.metadata.log.LocalLog;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.log.Transaction;
 import org.keelfs.metadata.nodes.NodeLinks;
 import org.keelfs.metadata.nodes.NodeRows;
@@ -100,10 +111,16 @@ class GarbageTest {
     @BeforeEach
     void open() {
         log = LocalLog.open(scratch, StoreBudget.SMALL, Thread.ofPlatform().factory(), fatal::add);
+        wire(log, 6);
+    }
+
+    private void wire(MetadataLog counted, int nodeCount) {
         Clock clock = Clock.SYSTEM;
         epochs = ReserveEpochsTransaction.epochsOf(log);
         List<NodeRow> rows =
-                IntStream.rangeClosed(1, 6).mapToObj(i -> NodeRows.of(i, "node" + i)).toList();
+                IntStream.rangeClosed(1, nodeCount)
+                        .mapToObj(i -> NodeRows.of(i, "node" + i))
+                        .toList();
         var nodes = new NodeTable(rows, SECOND_NS, clock.nanoTime());
         var links =
                 new NodeLinks(
@@ -116,8 +133,7 @@ class GarbageTest {
         var fencer = new Fencer(log, serial, links, issuer);
         garbage =
                 new Garbage(
-                        log,
-                        serial,
+                        new ServiceContext(counted, serial, clock),
                         nodes,
                         epochs,
                         fencer,
@@ -174,6 +190,107 @@ class GarbageTest {
         assertEquals(List.of(unfenced), log.read(tables -> tables.garbageAfter(0, 9)));
         var orders = garbage.onReport(away, List.of(chunk.value())).join();
         assertEquals(List.of(chunk.value()), orders.stream().map(DropChunk::getChunk).toList());
+    }
+
+    /** The log, which counts the rows of garbage that its readers get. */
+    private MetadataLog counting(AtomicLong rows) {
+        ClassLoader loader = getClass().getClassLoader();
+        UnaryOperator<Tables> counted =
+                tables ->
+                        (Tables)
+                                Proxy.newProxyInstance(
+                                        loader,
+                                        new Class<?>[] {Tables.class},
+                                        (_, method, args) -> {
+                                            Object result = method.invoke(tables, args);
+                                            rows.addAndGet(
+                                                    method.getName().equals("garbageAfter")
+                                                                    && result
+                                                                            instanceof List<?> page
+                                                            ? page.size()
+                                                            : 0);
+                                            return result;
+                                        });
+        return (MetadataLog)
+                Proxy.newProxyInstance(
+                        loader,
+                        new Class<?>[] {MetadataLog.class},
+                        (_, method, args) -> {
+                            if (!method.getName().equals("read")) {
+                                return method.invoke(log, args);
+                            }
+                            @SuppressWarnings("unchecked")
+                            var reader = (Function<Tables, Object>) args[0];
+                            return log.read(reader.compose(counted));
+                        });
+    }
+
+    @Test
+    void theRowsThatADeletionReadsDoNotGrowWithTheNodes() {
+        int chunks = 5_000;
+        var read = new AtomicLong();
+        wire(counting(read), 120);
+        var rows =
+                IntStream.rangeClosed(1, chunks)
+                        .mapToObj(
+                                i ->
+                                        new GarbageRow(
+                                                new ChunkId(i),
+                                                false,
+                                                0,
+                                                1,
+                                                set(1 + i % 40, 41 + i % 40, 81 + i % 40)))
+                        .toList();
+        assertTrue(log.submit(new Put(rows)).join().result());
+        Awaitility.await()
+                .pollInSameThread()
+                .atMost(Duration.ofMinutes(1))
+                .until(
+                        () -> {
+                            IntStream.rangeClosed(1, 120)
+                                    .mapToObj(NodeId::new)
+                                    .forEach(
+                                            node ->
+                                                    garbage.onDropped(
+                                                            node,
+                                                            garbage.dropsFor(node).join().stream()
+                                                                    .map(
+                                                                            drop ->
+                                                                                    new ChunkId(
+                                                                                            drop
+                                                                                                    .getChunk()))
+                                                                    .toList()));
+                            return log.read(tables -> tables.garbageAfter(0, 1)).isEmpty();
+                        });
+        assertTrue(read.get() <= 12 * chunks, read + " rows");
+    }
+
+    @Test
+    void aLongReportFindsItsOrphansAndFewWaitAtATime() {
+        var member = new ChunkId(1_000);
+        assertTrue(log.submit(new PutChunk(member, epochs.draw())).join().result());
+        var reads = new LinkedBlockingQueue<Runnable>();
+        var reports =
+                new ChunkReports(
+                        new ServiceContext(log, serial, Clock.SYSTEM), garbage, reads::add);
+        List<Long> held = LongStream.rangeClosed(1, member.value()).boxed().toList();
+        var answers =
+                IntStream.range(0, 8).mapToObj(_ -> reports.check(new NodeId(1), held)).toList();
+        assertEquals(
+                RpcStatus.BUSY,
+                assertThrows(RpcException.class, () -> reports.check(new NodeId(2), held).isDone())
+                        .status());
+        Awaitility.await()
+                .until(
+                        () -> {
+                            for (Runnable read = reads.poll(); read != null; read = reads.poll()) {
+                                read.run();
+                            }
+                            return answers.getLast().isDone();
+                        });
+        assertEquals(
+                held.subList(0, 999),
+                answers.getLast().join().stream().map(DropChunk::getChunk).toList());
     }
 
     private record PutChunk(ChunkId chunk, long epoch) implements Transaction<Boolean> {

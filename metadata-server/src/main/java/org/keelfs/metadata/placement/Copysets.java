@@ -1,0 +1,223 @@
+package org.keelfs.metadata.placement;
+
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.model.NodeId;
+import org.keelfs.schema.NodeSetCount;
+
+/**
+ * The node sets in use. New and moving chunks reuse them, so that few combinations of failed nodes
+ * lose data, and the server has few sets to count (Cidon et al., "Copysets", USENIX ATC 2013).
+ * Packs do the same.
+ *
+ * <p>A node gets new sets until it is in {@link #PER_NODE} of them. So nothing changes for three
+ * replicas on up to 12 nodes. The sets come from the counters of the census, and need no table of
+ * their own. Pure; confined to one thread at a time.
+ */
+public final class Copysets {
+    /** More sets let more nodes share the healing of a disk, and make a loss more likely. */
+    static final int PER_NODE = 64;
+
+    /** So many nodes may use all their sets of three. */
+    static final int FEW_NODES = 12;
+
+    /** Up to here, a set that heals may get further targets. */
+    private static final int PER_NODE_MAX = 96;
+
+    private static final int TARGETS_MAX = 3;
+
+    /** Release 0.1.0 made any number of sets. Of each node only the fullest are reused. */
+    private static final int REUSED_MAX = 160;
+
+    /** A node gets a new set if so many random ones of its sets cannot be used. */
+    private static final int DRAWS_MAX = 24;
+
+    /** A new set is better than a target with less than this part of the proposal's free share. */
+    private static final double ROOM_MIN = 0.2;
+
+    /** Counts that a chosen set outlasts without a chunk: some minutes, for its first copy. */
+    private static final int COUNTS_KEPT = 64;
+
+    private record MemberKey(NodeId node, int size) {}
+
+    private final Map<MemberKey, List<List<NodeId>>> byMember = new HashMap<>();
+
+    private final Set<List<NodeId>> all = new HashSet<>();
+
+    /** Sets that no count has seen yet, with the number of counts that they still outlast. */
+    private final Map<List<NodeId>, Integer> chosen = new LinkedHashMap<>();
+
+    /** The sets of one count. */
+    public Copysets(Collection<NodeSetCount> counts) {
+        counts.stream()
+                .sorted(Comparator.comparingLong(NodeSetCount::count).reversed())
+                .map(each -> each.nodeSet().nodes())
+                .forEachOrdered(
+                        set -> {
+                            if (set.stream()
+                                    .anyMatch(
+                                            node -> setsOf(node, set.size()).size() < REUSED_MAX)) {
+                                index(set);
+                            }
+                        });
+    }
+
+    private void index(List<NodeId> set) {
+        // A restore may put two lost fragments on one node.
+        if (Set.copyOf(set).size() == set.size() && all.add(set)) {
+            set.forEach(
+                    node ->
+                            byMember.computeIfAbsent(
+                                            new MemberKey(node, set.size()), _ -> new ArrayList<>())
+                                    .add(set));
+        }
+    }
+
+    /** Takes over the sets whose first chunk is still on its way. */
+    public void inherit(Copysets earlier) {
+        earlier.chosen.forEach((set, counts) -> add(set, counts - 1));
+    }
+
+    /** A chunk or a pack is on its way to these nodes. */
+    public void add(Collection<NodeId> nodes) {
+        add(nodes.stream().sorted().toList(), COUNTS_KEPT);
+    }
+
+    private void add(List<NodeId> set, int counts) {
+        if (counts > 0 && !all.contains(set)) {
+            chosen.put(set, counts);
+            index(set);
+        }
+    }
+
+    private List<List<NodeId>> setsOf(NodeId node, int size) {
+        return byMember.getOrDefault(new MemberKey(node, size), List.of());
+    }
+
+    /** Whether one of these nodes has enough sets of this size. */
+    boolean isSaturated(List<Candidate> nodes, int size) {
+        return nodes.stream().anyMatch(each -> setsOf(each.node(), size).size() >= PER_NODE);
+    }
+
+    /**
+     * The nodes for a new chunk or pack: the emptier of two sets of one of the proposed nodes, or
+     * else the proposal.
+     *
+     * @param proposal by {@link Placement} or {@link FragmentPlacement}. The result is spread as
+     *     widely
+     * @param usable gives null for a node that shall get nothing
+     */
+    public List<NodeId> reuse(
+            List<NodeId> proposal, Function<NodeId, @Nullable Candidate> usable, long seed) {
+        var random = new SplittableRandom(seed);
+        List<List<NodeId>> sets =
+                setsOf(proposal.get(random.nextInt(proposal.size())), proposal.size());
+        List<Candidate> proposed = sets.size() < PER_NODE ? List.of() : members(proposal, usable);
+        if (proposed.isEmpty()) {
+            return proposal;
+        }
+        var wanted = new Spread(proposed);
+        List<Candidate> one = drawUsable(sets, random, usable, wanted);
+        if (one.isEmpty()) {
+            return proposal;
+        }
+        List<Candidate> other = drawUsable(sets, random, usable, wanted);
+        var nodes =
+                new ArrayList<>(
+                        (other.isEmpty() || fill(one) <= fill(other) ? one : other)
+                                .stream().map(Candidate::node).toList());
+        Collections.shuffle(nodes, random); // Reads go to the first fragments.
+        return nodes;
+    }
+
+    private static double fill(List<Candidate> members) {
+        return members.stream().mapToDouble(Candidate::fill).sum();
+    }
+
+    private static List<Candidate> drawUsable(
+            List<List<NodeId>> sets,
+            SplittableRandom random,
+            Function<NodeId, @Nullable Candidate> usable,
+            Spread wanted) {
+        for (int i = 0; i < DRAWS_MAX; i++) {
+            List<Candidate> members = members(sets.get(random.nextInt(sets.size())), usable);
+            if (!members.isEmpty() && new Spread(members).isAsSafeAs(wanted)) {
+                return members;
+            }
+        }
+        return List.of();
+    }
+
+    /** Empty unless all are usable. */
+    private static List<Candidate> members(
+            List<NodeId> set, Function<NodeId, @Nullable Candidate> usable) {
+        List<Candidate> members = new ArrayList<>(set.size());
+        for (NodeId id : set) {
+            if (!(usable.apply(id) instanceof Candidate node && node.alive() && node.hasRoom())) {
+                return List.of();
+            }
+            members.add(node);
+        }
+        return members;
+    }
+
+    /** The candidates that are in one set of this size with all staying nodes. */
+    List<Candidate> completing(List<Candidate> candidates, List<Candidate> staying, int size) {
+        List<NodeId> ids = staying.stream().map(Candidate::node).toList();
+        Set<NodeId> others = new HashSet<>();
+        for (List<NodeId> set : setsOf(ids.getFirst(), size)) {
+            if (set.containsAll(ids)) {
+                others.addAll(set);
+            }
+        }
+        ids.forEach(others::remove);
+        return candidates.stream().filter(each -> others.contains(each.node())).toList();
+    }
+
+    /**
+     * {@link Placement#another}, with a preference for the sets in use.
+     *
+     * @param size of the whole set
+     */
+    @Nullable Candidate another(
+            List<Candidate> candidates, List<Candidate> staying, int size, long seed) {
+        Candidate proposal = Placement.another(candidates, staying, seed);
+        if (proposal == null || !isSaturated(staying, size)) {
+            return proposal;
+        }
+        var spread = new Spread(staying);
+        List<Candidate> known =
+                completing(candidates, staying, size).stream()
+                        .filter(
+                                each ->
+                                        each.alive()
+                                                && each.hasRoom()
+                                                && 1 - each.fill()
+                                                        >= ROOM_MIN * (1 - proposal.fill())
+                                                && spread.crowding(each)
+                                                        == spread.crowding(proposal))
+                        .toList();
+        // With one target for each set, some node would get several whole sets, and heal last.
+        boolean splits =
+                known.size() < TARGETS_MAX
+                        && setsOf(proposal.node(), size).size() < PER_NODE_MAX
+                        && staying.stream()
+                                .allMatch(each -> setsOf(each.node(), size).size() < PER_NODE_MAX);
+        long load = known.stream().mapToLong(Candidate::load).min().orElse(0);
+        return known.isEmpty() || splits
+                ? proposal
+                : Placement.another(
+                        known.stream().filter(each -> each.load() == load).toList(), staying, seed);
+    }
+}

@@ -1,0 +1,123 @@
+package org.keelfs.node;
+
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.rpc.RpcCaller;
+import org.keelfs.rpc.RpcException;
+import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
+import org.keelfs.wire.proto.MetadataProto.ChunkReportReply;
+import org.keelfs.wire.proto.MetadataProto.ChunkReportRequest;
+import org.keelfs.wire.proto.MetadataProto.DropChunk;
+
+/**
+ * Reports all chunks of this node now and then, one part after each heartbeat. Reports only find
+ * forgotten chunks: orders to drop chunks come with heartbeats. Confined to the thread of {@link
+ * MetadataLink}.
+ */
+final class ChunkReporter {
+    private static final long PAUSE_NS_MIN = TimeUnit.MINUTES.toNanos(10);
+
+    /**
+     * The server reads a row for each chunk: ten a second for each node. A full disk of 16 TB
+     * reports every seven hours.
+     */
+    private static final long PAUSE_NS_PER_CHUNK = 100_000_000;
+
+    private static final int PART_CHUNKS = 4_096;
+
+    /** A server may have to read each row from a hard disk. */
+    private static final long TIMEOUT_MS = 600_000;
+
+    /** A later answer is taken after another heartbeat. */
+    private static final long WAIT_MS = 200;
+
+    /**
+     * After such a silence the server may have given this node up, and its successor would not
+     * know.
+     */
+    private static final long SILENCE_NS = TimeUnit.MINUTES.toNanos(2);
+
+    private final RpcCaller server;
+    private final StoreReports store;
+
+    /** This time stays in the past until the last part is answered. */
+    private long dueNs = System.nanoTime();
+
+    /** The first chunk of the next part. */
+    private long from;
+
+    private long reported;
+    private long steppedNs = System.nanoTime();
+    private @Nullable SentPart sent;
+
+    private record SentPart(List<Long> chunks, CompletableFuture<ChunkReportReply> reply) {}
+
+    ChunkReporter(RpcCaller server, StoreReports store) {
+        this.server = server;
+        this.store = store;
+    }
+
+    /** Begins a report now. */
+    void begin() {
+        sent = null;
+        from = 0;
+        reported = 0;
+        dueNs = System.nanoTime();
+    }
+
+    /** Sends the next part if one is due. Returns the orders that have come. */
+    List<DropChunk> step(int node) throws InterruptedException {
+        if (System.nanoTime() - steppedNs > SILENCE_NS && from == 0 && sent == null) {
+            begin();
+        }
+        steppedNs = System.nanoTime();
+        if (System.nanoTime() - dueNs < 0) {
+            return List.of();
+        }
+        SentPart part = sent == null ? send(node) : sent;
+        sent = null;
+        try {
+            List<DropChunk> drops = part.reply.get(WAIT_MS, TimeUnit.MILLISECONDS).getDropsList();
+            onAnswered(part.chunks);
+            return drops;
+        } catch (TimeoutException _) {
+            sent = part;
+        } catch (ExecutionException e) {
+            if (!(e.getCause() instanceof RpcException refusal)) {
+                throw new IllegalStateException(e);
+            }
+            if (refusal.status() != RpcStatus.BUSY) {
+                throw refusal;
+            }
+        }
+        return List.of();
+    }
+
+    private SentPart send(int node) {
+        List<Long> chunks = store.chunksFrom(from, PART_CHUNKS);
+        var request =
+                ChunkReportRequest.newBuilder()
+                        .setNode(node)
+                        .addAllChunks(chunks)
+                        .setLast(chunks.size() < PART_CHUNKS);
+        return new SentPart(chunks, server.call(Rpcs.CHUNK_REPORT, request.build(), TIMEOUT_MS));
+    }
+
+    private void onAnswered(List<Long> chunks) {
+        reported += chunks.size();
+        if (chunks.size() == PART_CHUNKS) {
+            from = chunks.getLast() + 1;
+            return;
+        }
+        long pauseNs = Math.max(PAUSE_NS_MIN, reported * PAUSE_NS_PER_CHUNK);
+        begin();
+        // Nodes that have started together drift apart.
+        dueNs += pauseNs + ThreadLocalRandom.current().nextLong(pauseNs / 4);
+    }
+}
