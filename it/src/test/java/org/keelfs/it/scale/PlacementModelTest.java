@@ -1,0 +1,30 @@
+package org.keelfs.it.scale;
+
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.keelfs.it.cluster.Tags;
+
+/** The number of replica sets, by the placement classes of the server. */
+@Tag(Tags.EXTENDED)
+final class PlacementModelTest {
+    @Test
+    void setsStayFewAfterTwentyLostAndTwentyAddedNodes() {
+        var model = new PlacementModel(120, 1);
+        var _ = model.write(0.3);
+        model.replace(20);
+        assertTrue(model.setCount() <= 5_000 && model.fillDifference() <= 0.05, model::toString);
+    }
+
+    @Test
+    void setsStayFewWhileThreeRacksGrow() {
+        var model = new PlacementModel(12, 3);
+        var _ = model.write(0.6);
+        for (int nodes = 12; nodes < 120; nodes += 12) {
+            model.grow(12);
+            var _ = model.write(0.05);
+        }
+        assertTrue(model.setCount() <= 6_000 && model.fillDifference() <= 0.05, model::toString);
+    }
+}
