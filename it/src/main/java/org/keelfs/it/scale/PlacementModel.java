@@ -216,7 +216,7 @@ final class PlacementModel {
         double nodes = table.living(0).size();
         return String.format(
                         Locale.ROOT,
-                        "%,d replica sets, disks within %.1f %%, three lost disks lose data in %.2g %% of the cases",
+                        "%,d replica sets, disks equally full within %.1f %%, three lost disks lose data in %.2g %% of the cases",
                         sets.size(),
                         100 * fillDifference(),
                         600.0 * sets.size() / (nodes * (nodes - 1) * (nodes - 2)))

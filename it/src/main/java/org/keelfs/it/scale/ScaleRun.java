@@ -59,15 +59,17 @@ public final class ScaleRun {
         System.out.println("new cluster: " + model);
         model.replace(REPLACED_NODES);
         System.out.println(
-                "after %d lost and %1$d added nodes: %2$s".formatted(REPLACED_NODES, model));
+                "after %d nodes were lost and replaced in turn: %s"
+                        .formatted(REPLACED_NODES, model));
         if (sessions == 0) {
             return;
         }
-        System.err.println("starting the cluster");
+        System.err.println("starting the cluster in " + args[0]);
         try (Cluster cluster = Cluster.builder().nodes(1).replicas(1).prepare(Path.of(args[0]))) {
             cluster.environment().remove("KEELFS_JVM_FLAGS");
             cluster.up();
             try (var large = new LargeCluster(cluster, nodes)) {
+                System.err.println("creating files");
                 large.addFiles(LEASED_FILES);
                 for (int i = 0; i < STATS_MAX; i++) {
                     Files.createFile(
