@@ -214,10 +214,14 @@ public final class Copysets {
                         && setsOf(proposal.node(), size).size() < PER_NODE_MAX
                         && staying.stream()
                                 .allMatch(each -> setsOf(each.node(), size).size() < PER_NODE_MAX);
-        long load = known.stream().mapToLong(Candidate::load).min().orElse(0);
-        return known.isEmpty() || splits
-                ? proposal
-                : Placement.another(
-                        known.stream().filter(each -> each.load() == load).toList(), staying, seed);
+        if (splits || !(Placement.another(known, staying, seed) instanceof Candidate one)) {
+            return proposal;
+        }
+        // The loads are the same for a whole batch of moves, so the least busy node would get it
+        // all.
+        Candidate other =
+                Placement.another(
+                        known.stream().filter(each -> !each.equals(one)).toList(), staying, seed);
+        return other != null && other.load() < one.load() ? other : one;
     }
 }

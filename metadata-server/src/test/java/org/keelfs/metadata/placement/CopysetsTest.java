@@ -120,4 +120,31 @@ class CopysetsTest {
                 DISK / 2,
                 Objects.requireNonNull(copysets.another(all(), staying, 3, 1)).freeBytes());
     }
+
+    @Test
+    void oneBatchOfMovesUsesSeveralTargets() {
+        var _ = place(false);
+        List<Candidate> staying = all().subList(0, 2);
+        all().subList(2, 8)
+                .forEach(each -> copysets.add(List.of(new NodeId(1), new NodeId(2), each.node())));
+        List<Candidate> busy =
+                all().stream()
+                        .map(
+                                each ->
+                                        new Candidate(
+                                                each.node(),
+                                                each.rack(),
+                                                "",
+                                                DISK / 2,
+                                                DISK,
+                                                100L + each.node().value(),
+                                                true))
+                        .toList();
+        assertTrue(
+                seeds.longs(64)
+                                .mapToObj(seed -> copysets.another(busy, staying, 3, seed))
+                                .distinct()
+                                .count()
+                        > 3);
+    }
 }
