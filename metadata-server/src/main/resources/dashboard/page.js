@@ -151,7 +151,7 @@ function showNodes(cluster) {
     milliseconds(node.fsyncP99Ms),
     moment(node.lastErrorMs),
     changes(node, label(node, nodes)),
-  ]), `${up.length} of ${nodes.length} nodes are up${disks}. Those with problems come first.`);
+  ]), `${up.length} of ${nodes.length} nodes are in service${disks}. Those with problems come first.`);
 }
 
 function scrub(node) {

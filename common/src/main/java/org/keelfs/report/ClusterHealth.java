@@ -441,9 +441,27 @@ public record ClusterHealth(StatusReply status) {
         return others.length == 0 ? 0 : others[(others.length - 1) / 2];
     }
 
+    /**
+     * The free bytes leave out nodes that are down, unless these still get replicas. An outage must
+     * not look like a full cluster.
+     */
+    private long usedOnAbsentNodes() {
+        long living =
+                status.getNodesList().stream()
+                        .filter(NodeStatus::getAlive)
+                        .mapToLong(NodeStatus::getFreeBytes)
+                        .sum();
+        return living == 0 || status.getFreeBytes() > living
+                ? 0
+                : status.getNodesList().stream()
+                        .filter(node -> node.getState() != NodeState.UP && !node.getAlive())
+                        .mapToLong(node -> node.getTotalBytes() - node.getFreeBytes())
+                        .sum();
+    }
+
     private void addSpace(List<Concern> all) {
         long free = status.getFreeBytes();
-        long total = status.getUsedBytes() + free;
+        long total = status.getUsedBytes() - usedOnAbsentNodes() + free;
         if (free * 100 < total * 20) {
             String text = "less than 20 % of all space is free: add nodes or delete files";
             all.add(new Concern("space:80", text, Duration.ZERO));

@@ -63,6 +63,22 @@ final class ClusterHealthTest {
                 health().attention().stream().skip(3).toList());
     }
 
+    @Test
+    void aLostRackIsNoLackOfSpace() {
+        for (int i = 1; i <= 16; i++) {
+            status.addNodesBuilder()
+                    .setNode(i)
+                    .setAlive(i > 8)
+                    .setState(i > 8 ? NodeState.UP : NodeState.SILENT)
+                    .setTotalBytes(100)
+                    .setFreeBytes(30);
+        }
+        status.setUsedBytes(16 * 70).setFreeBytes(8 * 30);
+        assertFalse(keys().contains("space:80"));
+        status.setFreeBytes(8 * 15);
+        assertTrue(keys().contains("space:80"));
+    }
+
     private MemberStatus.Builder member(String name) {
         return status.addMembersBuilder().setMember(MetadataMember.newBuilder().setName(name));
     }

@@ -204,7 +204,7 @@ public class NodeCommand {
         try (var server = target.admin.connect();
                 var _ =
                         new InterruptNotice(
-                                "the drain goes on; run this command again to follow it, or end it with `keelfs node drain NODE --stop`",
+                                "a drain that has begun goes on; run this command again to follow it, or end it with `keelfs node drain NODE --stop`",
                                 Duration.ZERO)) {
             var reply = server.changeNode(request.build());
             long total = reply.getChunks();

@@ -169,7 +169,7 @@ public final class StatusCommand implements Callable<Integer> {
                         .mapToLong(node -> 100 - 100 * node.getFreeBytes() / node.getTotalBytes())
                         .summaryStatistics();
         System.out.printf(
-                "%d of %d nodes are up%s; keelfs node list shows all%n",
+                "%d of %d nodes are in service%s; keelfs node list shows all%n",
                 up.size(),
                 all.size(),
                 used.getCount() == 0
