@@ -219,6 +219,19 @@ class LeaseTableTest {
         }
 
         @Test
+        void aRecallForLackOfRoomIsRemembered() {
+            open(A);
+            ask(A, LeaseNeed.read(new InodeId(20)));
+            ask(A, LeaseNeed.read(new InodeId(21)));
+            table.onTick(now, out);
+            assertEquals(0, table.reachedLimit(now - 1));
+            table.setLeasesMax(1);
+            table.onTick(now, out);
+            assertEquals(1, table.reachedLimit(now - 1));
+            assertEquals(0, table.reachedLimit(now + 1));
+        }
+
+        @Test
         void aDirectoryInUseIsNoOldLease() {
             open(A);
             ask(A, LeaseNeed.write(DIRECTORY));
