@@ -6,7 +6,10 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.BiFunction;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.node.heal.RecentCopies;
 import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
@@ -44,23 +47,37 @@ final class ChunkReporter {
     private static final long SILENCE_NS = TimeUnit.MINUTES.toNanos(2);
 
     private final RpcCaller server;
-    private final StoreReports store;
+    private final BiFunction<Long, Integer, List<Long>> chunksFrom;
+    private final RecentCopies copies;
+    private final LongSupplier nanoTime;
 
     /** This time stays in the past until the last part is answered. */
-    private long dueNs = System.nanoTime();
+    private long dueNs;
 
     /** The first chunk of the next part. */
     private long from;
 
     private long reported;
-    private long steppedNs = System.nanoTime();
+    private long steppedNs;
     private @Nullable SentPart sent;
 
-    private record SentPart(List<Long> chunks, CompletableFuture<ChunkReportReply> reply) {}
+    private record SentPart(
+            List<Long> chunks, boolean ofAll, CompletableFuture<ChunkReportReply> reply) {}
 
-    ChunkReporter(RpcCaller server, StoreReports store) {
+    /**
+     * @param chunksFrom {@link StoreReports#chunksFrom}
+     */
+    ChunkReporter(
+            RpcCaller server,
+            BiFunction<Long, Integer, List<Long>> chunksFrom,
+            RecentCopies copies,
+            LongSupplier nanoTime) {
         this.server = server;
-        this.store = store;
+        this.chunksFrom = chunksFrom;
+        this.copies = copies;
+        this.nanoTime = nanoTime;
+        this.dueNs = nanoTime.getAsLong();
+        this.steppedNs = dueNs;
     }
 
     /** Begins a report now. */
@@ -68,27 +85,33 @@ final class ChunkReporter {
         sent = null;
         from = 0;
         reported = 0;
-        dueNs = System.nanoTime();
+        dueNs = nanoTime.getAsLong();
     }
 
     /** Sends the next part if one is due. Returns the orders that have come. */
     List<DropChunk> step(int node) throws InterruptedException {
-        if (System.nanoTime() - steppedNs > SILENCE_NS && from == 0 && sent == null) {
+        long nowNs = nanoTime.getAsLong();
+        if (nowNs - steppedNs > SILENCE_NS && nowNs - dueNs < 0) {
             begin();
         }
-        steppedNs = System.nanoTime();
-        if (System.nanoTime() - dueNs < 0) {
+        steppedNs = nowNs;
+        SentPart part = sent == null ? send(node) : sent;
+        if (part == null) {
             return List.of();
         }
-        SentPart part = sent == null ? send(node) : sent;
         sent = null;
         try {
             List<DropChunk> drops = part.reply.get(WAIT_MS, TimeUnit.MILLISECONDS).getDropsList();
-            onAnswered(part.chunks);
+            if (part.ofAll) {
+                onAnswered(part.chunks);
+            }
             return drops;
         } catch (TimeoutException _) {
             sent = part;
         } catch (ExecutionException e) {
+            if (!part.ofAll) {
+                part.chunks.forEach(id -> copies.add(id, nowNs));
+            }
             if (!(e.getCause() instanceof RpcException refusal)) {
                 throw new IllegalStateException(e);
             }
@@ -99,14 +122,21 @@ final class ChunkReporter {
         return List.of();
     }
 
-    private SentPart send(int node) {
-        List<Long> chunks = store.chunksFrom(from, PART_CHUNKS);
+    private @Nullable SentPart send(int node) {
+        long nowNs = nanoTime.getAsLong();
+        boolean ofAll = nowNs - dueNs >= 0;
+        List<Long> chunks =
+                ofAll ? chunksFrom.apply(from, PART_CHUNKS) : copies.takeDue(PART_CHUNKS, nowNs);
+        if (!ofAll && chunks.isEmpty()) {
+            return null;
+        }
         var request =
                 ChunkReportRequest.newBuilder()
                         .setNode(node)
                         .addAllChunks(chunks)
-                        .setLast(chunks.size() < PART_CHUNKS);
-        return new SentPart(chunks, server.call(Rpcs.CHUNK_REPORT, request.build(), TIMEOUT_MS));
+                        .setLast(ofAll && chunks.size() < PART_CHUNKS);
+        return new SentPart(
+                chunks, ofAll, server.call(Rpcs.CHUNK_REPORT, request.build(), TIMEOUT_MS));
     }
 
     private void onAnswered(List<Long> chunks) {

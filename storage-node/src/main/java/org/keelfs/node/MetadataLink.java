@@ -93,7 +93,8 @@ final class MetadataLink implements AutoCloseable {
             Consumer<Throwable> onFatal) {
         this.server = server;
         this.reports = reports;
-        this.reporter = new ChunkReporter(server, reports);
+        this.reporter =
+                new ChunkReporter(server, reports::chunksFrom, reports.copies(), System::nanoTime);
         this.peers = peers;
         this.sectors = sectors;
         this.drops = drops;

@@ -166,6 +166,7 @@ public final class RunningNode implements AutoCloseable {
                             store,
                             index,
                             files.calls(),
+                            mover.recent(),
                             heartbeat -> describe(heartbeat, store, index, scrubber, files));
             var peers = new PeerChecks(verifier, clock, transport::revoke);
             open.push(new MetadataLink(server, reports, peers, sectors, drops, onFatal));

@@ -5,6 +5,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.function.Consumer;
 import org.keelfs.base.StallWatch;
+import org.keelfs.node.heal.RecentCopies;
 import org.keelfs.node.index.ChunkIndex;
 import org.keelfs.node.store.SectorStore;
 import org.keelfs.wire.MessageLimits;
@@ -24,6 +25,7 @@ record StoreReports(
         SectorStore store,
         ChunkIndex index,
         StallWatch diskCalls,
+        RecentCopies copies,
         Consumer<HeartbeatRequest.Builder> disk) {
     RegisterNodeRequest.Builder registration() {
         var identity = store.identity();

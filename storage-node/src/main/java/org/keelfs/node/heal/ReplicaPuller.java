@@ -39,6 +39,7 @@ public final class ReplicaPuller implements AutoCloseable {
 
     private final ThrottledLog limited = new ThrottledLog(LOG::info);
     private final SectorStore store;
+    private final RecentCopies recent;
     private final ChunkIndex index;
     private final Scrubber scrubber;
     private final Executor executor;
@@ -67,6 +68,14 @@ public final class ReplicaPuller implements AutoCloseable {
             Consumer<Throwable> onFatal) {
         this.store = store;
         this.index = index;
+        this.recent =
+                new RecentCopies(
+                        id -> {
+                            var chunk = new ChunkId(id);
+                            synchronized (index.lock(chunk)) {
+                                return index.state(chunk) != null;
+                            }
+                        });
         this.scrubber = scrubber;
         this.executor = executor;
         this.small = small;
@@ -75,9 +84,17 @@ public final class ReplicaPuller implements AutoCloseable {
         this.onFatal = onFatal;
     }
 
+    /** What this node was ordered to copy. */
+    public RecentCopies recent() {
+        return recent;
+    }
+
     /** Takes an order. Never waits. */
     public void onOrder(RpcRequest request) {
         var order = request.decode(MoveChunkRequest.parser());
+        if (!order.getRepairSectors()) {
+            recent.add(order.getChunk(), System.nanoTime());
+        }
         Executor moving = order.getSmall() ? small : executor;
         try {
             (order.getOnlySeal() ? sealing : moving).execute(() -> answer(request, order));
@@ -105,6 +122,7 @@ public final class ReplicaPuller implements AutoCloseable {
             var sources = new FragmentSources(order, calls::ask, pool, pace, request::tellProgress);
             var rebuild = new FragmentRebuild(store, index, order);
             rebuild.announce();
+            recent.add(order.getId(), System.nanoTime());
             executor.execute(
                     () -> {
                         try {
