@@ -12,10 +12,13 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.keelfs.metadata.nodes.NodeReport;
 import org.keelfs.metadata.nodes.NodeTable;
+import org.keelfs.metadata.placement.Candidate;
 import org.keelfs.metadata.placement.Copysets;
 import org.keelfs.metadata.placement.MoveChooser;
+import org.keelfs.metadata.placement.Placement;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.register.NonVoting;
@@ -118,6 +121,17 @@ final class PlacementModel {
             }
         }
         census();
+        return placed;
+    }
+
+    /** Places so many units as release 0.1.0 did. Returns the set of each. */
+    List<ReplicaSet> writeAtRandom(int units) {
+        List<Candidate> nodes = table.candidates(0);
+        List<ReplicaSet> placed =
+                Stream.generate(() -> Placement.choose(nodes, Set.of(), 3, ++seed))
+                        .limit(units)
+                        .toList();
+        placed.forEach(set -> add(set, 1));
         return placed;
     }
 

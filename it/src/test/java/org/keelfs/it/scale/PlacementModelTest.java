@@ -27,4 +27,14 @@ final class PlacementModelTest {
         }
         assertTrue(model.setCount() <= 6_000 && model.fillDifference() <= 0.05, model::toString);
     }
+
+    @Test
+    void theRandomSetsOfTheFirstReleaseAreConsolidated() {
+        var model = new PlacementModel(120, 1);
+        var _ = model.writeAtRandom(50_000);
+        assertTrue(model.setCount() > 40_000);
+        model.grow(0);
+
+        assertTrue(model.setCount() <= 8_000 && model.fillDifference() <= 0.05, model::toString);
+    }
 }

@@ -193,7 +193,10 @@ public final class Garbage {
 
     /** Notices lost nodes. Called several times a second. */
     public void tick() {
-        reportsDue.addAll(lost.get());
+        Set<NodeId> away = lost.get();
+        reportsDue.addAll(away);
+        queues.keySet()
+                .removeIf(node -> away.contains(node) && !nodes.isAlive(node, clock.nanoTime()));
     }
 
     /** Whether a node has come back that was lost. True once for each return. */

@@ -4,7 +4,6 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -269,11 +268,12 @@ public final class Healer {
 
     private MoveChooser chooser(long nowNs) {
         return new MoveChooser(
-                nodes.allNodes(nowNs),
-                nodes.candidates(nowNs),
-                leaving,
-                nodes.replacements(),
-                families);
+                        nodes.allNodes(nowNs),
+                        nodes.candidates(nowNs),
+                        leaving,
+                        nodes.replacements(),
+                        families)
+                .reusing(nodes.copysets());
     }
 
     /** A small chunk moves in milliseconds. So the next move does not wait for a tick. */
@@ -337,7 +337,7 @@ public final class Healer {
     private void beginMoves(MoveChooser chooser, long nowNs) {
         var wish = round.first();
         for (int tried = 0; tried < TRIES; tried++) {
-            if (wish == null || !moving.hasSmallPlace(wish.urgency() == MoveChooser.FILL)) {
+            if (wish == null || !moving.hasSmallPlace(wish.urgency() >= MoveChooser.FILL)) {
                 break;
             }
             round.remove(wish);
@@ -388,8 +388,11 @@ public final class Healer {
         if (row == null || !round.canMove(row, chooser)) {
             return; // The chunk or the nodes have changed since the walk.
         }
-        var move = Objects.requireNonNull(chooser.reusing(nodes.copysets()).choose(row));
-        boolean fills = chooser.urgency(row) == MoveChooser.FILL;
+        var move = chooser.choose(row);
+        if (move == null) {
+            return; // An earlier move of this batch has changed the copysets.
+        }
+        boolean fills = chooser.urgency(row) >= MoveChooser.FILL;
         if (fills) {
             families.onMove(row, move);
         }
@@ -442,7 +445,10 @@ public final class Healer {
                 || moving.waits(chunk)) {
             return false;
         }
-        ReplicaSet to = chooser.reusing(nodes.copysets()).resize(row, resizes.wantedSize(row));
+        ReplicaSet to = chooser.resize(row, resizes.wantedSize(row));
+        if (to == null && nodes.awaitsRegistrations(nowNs)) {
+            return false;
+        }
         if (to == null) {
             resizes.onTried(
                     chunk,

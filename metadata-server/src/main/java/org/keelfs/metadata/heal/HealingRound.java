@@ -39,6 +39,9 @@ final class HealingRound {
     /** Equally urgent sets take turns with so many chunks, so that all their nodes copy. */
     private static final int TURN_ROWS = 64;
 
+    /** The search for the most similar set costs as much as these rows. */
+    private static final int SEARCH_ROWS = 16;
+
     /** Ticks of lesser moves until urgent chunks get another look: half a minute. */
     private static final int LESSER_TICKS = 300;
 
@@ -168,7 +171,7 @@ final class HealingRound {
                 new Judge() {
                     @Override
                     public int urgency(NodeSet nodeSet) {
-                        return urgencyOf(chooser.choose(nodeSet));
+                        return chooser.urgency(nodeSet);
                     }
 
                     @Override
@@ -274,7 +277,8 @@ final class HealingRound {
         } else if (canMove) {
             giveNextTurn(urgency, new PendingSet(set.nodeSet, set.walk, unread));
         }
-        return 1 + ids.size();
+        int searches = set.nodeSet.isOfPacks() ? 1 + ids.size() : 1;
+        return 1 + ids.size() + (urgency == MoveChooser.SURPLUS ? SEARCH_ROWS * searches : 0);
     }
 
     private void look(Tables tables, Judge judge, long id) {

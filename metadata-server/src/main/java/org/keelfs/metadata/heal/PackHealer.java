@@ -181,11 +181,12 @@ public final class PackHealer {
     private FragmentChooser chooser() {
         long nowNs = context.clock().nanoTime();
         return new FragmentChooser(
-                nodes.allNodes(nowNs),
-                nodes.candidates(nowNs),
-                leaving,
-                nodes.replacements(),
-                nodes.badFragments()::contains);
+                        nodes.allNodes(nowNs),
+                        nodes.candidates(nowNs),
+                        leaving,
+                        nodes.replacements(),
+                        nodes.badFragments()::contains)
+                .reusing(nodes.copysets());
     }
 
     private void beginRebuilds(FragmentChooser chooser, long nowNs) {
@@ -194,7 +195,7 @@ public final class PackHealer {
         for (int tried = 0; tried < TRIES && wish != null; tried++) {
             // Disks get equally full without haste.
             if (rebuilding.size()
-                    >= (wish.urgency() == MoveChooser.FILL ? (living + 1) / 2 : living)) {
+                    >= (wish.urgency() >= MoveChooser.FILL ? (living + 1) / 2 : living)) {
                 break;
             }
             round.remove(wish);
@@ -222,8 +223,7 @@ public final class PackHealer {
 
     private void begin(long id, FragmentChooser chooser, long nowNs) {
         PackRow pack = context.log().read(tables -> tables.packs().pack(id));
-        FragmentChooser.FragmentMove move =
-                pack == null ? null : round.moveOf(pack, chooser.reusing(nodes.copysets()));
+        FragmentChooser.FragmentMove move = pack == null ? null : round.moveOf(pack, chooser);
         if (pack == null || move == null) {
             return; // The pack or the nodes have changed since the walk.
         }
@@ -258,7 +258,7 @@ public final class PackHealer {
                     new FsException(Errno.EAGAIN, "the pack is being rebuilt"));
         }
         markBad(pack.fragments().get(index).id());
-        var move = chooser().reusing(nodes.copysets()).replace(pack, index);
+        var move = chooser().replace(pack, index);
         return move.target() == null
                 ? CompletableFuture.failedFuture(new FsException(Errno.EIO, move.needs()))
                 : run(pack, move, bytesPerSecond == 0 ? Long.MAX_VALUE : bytesPerSecond);

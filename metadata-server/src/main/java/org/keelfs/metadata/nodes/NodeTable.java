@@ -770,6 +770,11 @@ public final class NodeTable {
         return nodes.values().stream().allMatch(n -> n.row.gone() || n.report.totalBytes() > 0);
     }
 
+    /** Whether the server has only just begun to listen, and some node has not found it yet. */
+    public boolean awaitsRegistrations(long nowNs) {
+        return nowNs - listensSinceNs < silenceNs && !haveAllReported();
+    }
+
     /** Bytes in use on the disks of all nodes, by their last reports. */
     public long usedBytes() {
         return nodes.values().stream()

@@ -1,17 +1,21 @@
 package org.keelfs.metadata.placement;
 
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.NodeId;
 import org.keelfs.schema.NodeSetCount;
@@ -61,16 +65,28 @@ public final class Copysets {
     /** The sets of one count. */
     public Copysets(Collection<NodeSetCount> counts) {
         counts.stream()
-                .sorted(Comparator.comparingLong(NodeSetCount::count).reversed())
+                .sorted(
+                        Comparator.comparingLong(NodeSetCount::count)
+                                .reversed()
+                                // In the order of their keys, all sets would have the same first
+                                // nodes.
+                                .thenComparingLong(each -> hash(each.nodeSet().nodes())))
                 .map(each -> each.nodeSet().nodes())
                 .forEachOrdered(
                         set -> {
-                            if (set.stream()
-                                    .anyMatch(
-                                            node -> setsOf(node, set.size()).size() < REUSED_MAX)) {
+                            if (!isSurplus(set)) {
                                 index(set);
                             }
                         });
+    }
+
+    /** {@link List#hashCode} is the same for many sets of small numbers. */
+    static long hash(List<NodeId> set) {
+        long hash = 0;
+        for (NodeId node : set) {
+            hash = Placement.mix(hash + node.value());
+        }
+        return hash;
     }
 
     private void index(List<NodeId> set) {
@@ -95,7 +111,7 @@ public final class Copysets {
     }
 
     private void add(List<NodeId> set, int counts) {
-        if (counts > 0 && !all.contains(set)) {
+        if (counts > 0 && !all.contains(set) && !isSurplus(set)) {
             chosen.put(set, counts);
             index(set);
         }
@@ -103,6 +119,67 @@ public final class Copysets {
 
     private List<List<NodeId>> setsOf(NodeId node, int size) {
         return byMember.getOrDefault(new MemberKey(node, size), List.of());
+    }
+
+    /** Whether all these nodes, in ascending order, have enough fuller sets. */
+    boolean isSurplus(List<NodeId> set) {
+        return set.stream().allMatch(node -> setsOf(node, set.size()).size() >= REUSED_MAX)
+                && !all.contains(set);
+    }
+
+    /**
+     * One move from a surplus set towards the most similar reused set, or null. The moves end: each
+     * raises that similarity, and undoes at most half of what a move of rebalancing gains.
+     *
+     * @param usable the living nodes that may get replicas
+     */
+    MoveChooser.@Nullable Move consolidate(List<Candidate> members, Map<NodeId, Candidate> usable) {
+        List<NodeId> ids = members.stream().map(Candidate::node).sorted().toList();
+        if (!isSurplus(ids) || !members.stream().allMatch(Candidate::alive)) {
+            return null;
+        }
+        var spread = new Spread(members);
+        MoveChooser.Move best = null;
+        double bestGain = -MoveChooser.FILL_DIFFERENCE_MAX / 2;
+        for (List<NodeId> set : mostSimilar(ids, usable.keySet())) {
+            for (Candidate out : members) {
+                for (NodeId id : set) {
+                    Candidate target = Objects.requireNonNull(usable.get(id));
+                    double gain = out.fill() - target.fill();
+                    if (gain > bestGain
+                            && !set.contains(out.node())
+                            && !ids.contains(id)
+                            && MoveChooser.with(members, out.node(), target).isAsSafeAs(spread)) {
+                        best = new MoveChooser.Move(out.node(), id);
+                        bestGain = gain;
+                    }
+                }
+            }
+        }
+        return best;
+    }
+
+    private Set<List<NodeId>> mostSimilar(List<NodeId> ids, Set<NodeId> usable) {
+        var members = new BitSet();
+        ids.forEach(node -> members.set(node.value()));
+        Set<List<NodeId>> similar = new LinkedHashSet<>();
+        int most = 0;
+        for (NodeId id : ids) {
+            for (List<NodeId> set : setsOf(id, ids.size())) {
+                int common = 0;
+                for (NodeId node : set) {
+                    common += members.get(node.value()) ? 1 : 0;
+                }
+                if (common >= most && usable.containsAll(set)) {
+                    if (common > most) {
+                        similar.clear();
+                        most = common;
+                    }
+                    similar.add(set);
+                }
+            }
+        }
+        return similar;
     }
 
     /** Whether one of these nodes has enough sets of this size. */
@@ -197,8 +274,8 @@ public final class Copysets {
             return proposal;
         }
         var spread = new Spread(staying);
-        List<Candidate> known =
-                completing(candidates, staying, size).stream()
+        List<Candidate> fitting =
+                candidates.stream()
                         .filter(
                                 each ->
                                         each.alive()
@@ -208,14 +285,16 @@ public final class Copysets {
                                                 && spread.crowding(each)
                                                         == spread.crowding(proposal))
                         .toList();
+        List<Candidate> known = completing(fitting, staying, size);
+        Predicate<Candidate> takesSets = each -> setsOf(each.node(), size).size() < PER_NODE_MAX;
         // With one target for each set, some node would get several whole sets, and heal last.
-        boolean splits =
-                known.size() < TARGETS_MAX
-                        && setsOf(proposal.node(), size).size() < PER_NODE_MAX
-                        && staying.stream()
-                                .allMatch(each -> setsOf(each.node(), size).size() < PER_NODE_MAX);
-        if (splits || !(Placement.another(known, staying, seed) instanceof Candidate one)) {
-            return proposal;
+        boolean splits = known.size() < TARGETS_MAX && staying.stream().allMatch(takesSets);
+        // The choice only narrows. So the later members of a family get the node of the first one.
+        List<Candidate> choice =
+                splits ? fitting.stream().filter(takesSets.or(known::contains)).toList() : known;
+        Candidate one = Placement.another(choice, staying, seed);
+        if (splits || one == null) {
+            return one == null ? proposal : one;
         }
         // The loads are the same for a whole batch of moves, so the least busy node would get it
         // all.

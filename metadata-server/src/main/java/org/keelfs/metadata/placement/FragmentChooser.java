@@ -28,10 +28,12 @@ public final class FragmentChooser {
     /** The emptiest disk first. */
     private final List<Candidate> usable;
 
+    private final Map<NodeId, Candidate> usableById = new HashMap<>();
     private final Set<NodeId> leaving;
     private final Map<NodeId, NodeId> replacements;
     private final Predicate<ChunkId> bad;
     private Copysets copysets = new Copysets(List.of());
+    private @Nullable FragmentChooser anyTarget;
 
     /**
      * A fragment that has to be rebuilt.
@@ -59,6 +61,7 @@ public final class FragmentChooser {
                         .filter(node -> node.alive() && node.hasRoom())
                         .sorted(Comparator.comparingDouble(Candidate::fill))
                         .toList();
+        this.usable.forEach(node -> usableById.put(node.node(), node));
         this.leaving = leaving;
         this.replacements = replacements;
         this.bad = bad;
@@ -94,14 +97,28 @@ public final class FragmentChooser {
 
     /** The same for all packs on these nodes that have no bad fragment. */
     public @Nullable FragmentMove choose(NodeSet nodeSet) {
+        return choose(packOn(nodeSet));
+    }
+
+    /** Their urgency. Cheaper than a choice, because any target will do. */
+    public int urgency(NodeSet nodeSet) {
+        if (anyTarget == null) {
+            anyTarget = new FragmentChooser(nodes.values(), usable, leaving, replacements, bad);
+        }
+        if (anyTarget.choose(nodeSet) instanceof FragmentMove move) {
+            return move.urgency();
+        }
+        return copysets.isSurplus(nodeSet.nodes()) ? MoveChooser.SURPLUS : MoveChooser.NONE;
+    }
+
+    private static PackRow packOn(NodeSet nodeSet) {
         byte[] none = {};
         List<Fragment> fragments =
                 nodeSet.nodes().stream()
                         .map(node -> new Fragment(new ChunkId(0), node, 0, none))
                         .toList();
-        return choose(
-                new PackRow(
-                        0, 0, 0, 0, new PackForm(nodeSet.code(), 0, 0, none, none), fragments, 0));
+        return new PackRow(
+                0, 0, 0, 0, new PackForm(nodeSet.code(), 0, 0, none, none), fragments, 0);
     }
 
     private boolean isAlive(Fragment fragment) {
@@ -177,7 +194,10 @@ public final class FragmentChooser {
                 .toList();
     }
 
-    /** A move from a host or rack with more than m fragments, or else to an emptier disk. */
+    /**
+     * A move from a host or rack with more than m fragments, to an emptier disk, or from a surplus
+     * set.
+     */
     private @Nullable FragmentMove improve(PackRow pack) {
         ErasureCode code = pack.form().code();
         List<Candidate> members =
@@ -222,6 +242,11 @@ public final class FragmentChooser {
                     best = merit;
                 }
             }
+        }
+        if (filling == null
+                && copysets.consolidate(members, usableById) instanceof MoveChooser.Move move) {
+            return new FragmentMove(
+                    MoveChooser.SURPLUS, members.indexOf(nodes.get(move.out())), move.target(), "");
         }
         return filling;
     }

@@ -2,12 +2,14 @@ package org.keelfs.metadata.placement;
 
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.SplittableRandom;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
@@ -21,8 +23,9 @@ public final class MoveChooser {
     /* The urgency of a chunk is a number, and smaller is first:
      * 0, 1, 2 ...: a replica is on a node that leaves; the number of living replicas
      * RACK:        two replicas share a rack although there are enough racks
-     * HOST:     the same of a host
+     * HOST:        the same of a host
      * FILL:        a replica is on a disk that is fuller than another one
+     * SURPLUS:     the nodes are in too many replica sets, and this one has to end
      * NONE:        nothing has to move */
     public static final int RACK = 100;
 
@@ -33,7 +36,10 @@ public final class MoveChooser {
     public static final int FILL = 102;
 
     /** See {@link #RACK}. */
-    public static final int NONE = 103;
+    public static final int SURPLUS = 103;
+
+    /** See {@link #RACK}. */
+    public static final int NONE = 104;
 
     /** The used shares of two disks may differ by this. */
     static final double FILL_DIFFERENCE_MAX = 0.05;
@@ -49,6 +55,7 @@ public final class MoveChooser {
     /** The emptiest disk first. */
     private final List<Candidate> usable;
 
+    private final Map<NodeId, Candidate> usableById = new HashMap<>();
     private final Set<NodeId> leaving;
     private final Map<NodeId, NodeId> replacements;
     private final Spread available;
@@ -110,6 +117,7 @@ public final class MoveChooser {
                         .filter(c -> c.alive() && c.hasRoom())
                         .sorted(Comparator.comparingDouble(Candidate::fill))
                         .toList();
+        this.usable.forEach(node -> usableById.put(node.node(), node));
         this.leaving = leaving;
         this.replacements = replacements;
         this.available = new Spread(this.usable);
@@ -180,7 +188,10 @@ public final class MoveChooser {
         if (spread.hosts() < Math.min(members.size(), available.hosts())) {
             return HOST;
         }
-        return toEmptierDisk(members) == null ? NONE : FILL;
+        if (toEmptierDisk(members) != null) {
+            return FILL;
+        }
+        return copysets.isSurplus(replicas.nodes()) ? SURPLUS : NONE;
     }
 
     /** What keeps a chunk on these nodes from moving. */
@@ -283,16 +294,29 @@ public final class MoveChooser {
             }
         }
         var spread = new Spread(members);
-        for (Candidate out : urgency(replicas) < FILL ? members : List.<Candidate>of()) {
+        for (Candidate out :
+                urgency(replicas) < FILL
+                        ? shuffled(members, Copysets.hash(replicas.nodes()))
+                        : List.<Candidate>of()) {
             Candidate target = another(targets, members, out.node(), seed);
             if (target != null && with(members, out.node(), target).isWiderThan(spread)) {
                 return new Move(out.node(), target.node());
             }
         }
         Move first = toEmptierDisk(members);
-        return first != null && copysets.isSaturated(members, members.size())
+        if (first == null) {
+            return copysets.consolidate(members, usableById);
+        }
+        return copysets.isSaturated(members, members.size())
                 ? withItsSet(members, first, seed)
                 : first;
+    }
+
+    /** Otherwise the nodes with the lowest numbers would give away all their replicas. */
+    private static List<Candidate> shuffled(List<Candidate> members, long seed) {
+        var copy = new ArrayList<>(members);
+        Collections.shuffle(copy, new SplittableRandom(seed));
+        return copy;
     }
 
     /** The chunks of a set follow each other. Otherwise each move would make a new set. */
@@ -362,7 +386,7 @@ public final class MoveChooser {
         return nodes.stream().filter(node -> !node.node().equals(out)).toList();
     }
 
-    private static Spread with(List<Candidate> members, NodeId out, Candidate target) {
+    static Spread with(List<Candidate> members, NodeId out, Candidate target) {
         var spread = new Spread(without(members, out));
         spread.add(target);
         return spread;

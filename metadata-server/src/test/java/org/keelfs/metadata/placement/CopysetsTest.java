@@ -3,6 +3,7 @@ package org.keelfs.metadata.placement;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -18,6 +19,8 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.ErasureCode;
 import org.keelfs.model.NodeId;
 import org.keelfs.schema.Fragment;
+import org.keelfs.schema.NodeSet;
+import org.keelfs.schema.NodeSetCount;
 import org.keelfs.schema.PackRow;
 
 /** Which sets are reused. Each node is on a host of its own. */
@@ -146,5 +149,44 @@ class CopysetsTest {
                                 .distinct()
                                 .count()
                         > 3);
+    }
+
+    @Test
+    void packsOnRandomSetsReachReusedSetsAndStaySpread() {
+        List<List<NodeId>> packs =
+                seeds.longs(3_000)
+                        .mapToObj(
+                                seed ->
+                                        FragmentPlacement.choose(all(), CODE, seed).stream()
+                                                .sorted()
+                                                .toList())
+                        .toList();
+        var counted =
+                new Copysets(
+                        packs.stream()
+                                .map(set -> new NodeSetCount(new NodeSet(CODE.data(), set), 1))
+                                .toList());
+        var chooser =
+                new FragmentChooser(all(), all(), Set.of(), Map.of(), _ -> false).reusing(counted);
+        Set<Set<NodeId>> sets = new HashSet<>();
+        for (List<NodeId> pack : packs) {
+            var holders = new ArrayList<>(pack);
+            for (int moves = 1;
+                    chooser.choose(FragmentChooserTest.pack(1, CODE, holders))
+                            instanceof FragmentChooser.FragmentMove move;
+                    moves++) {
+                assertEquals(
+                        MoveChooser.SURPLUS,
+                        chooser.urgency(
+                                new NodeSet(CODE.data(), holders.stream().sorted().toList())));
+                holders.set(move.index(), Objects.requireNonNull(move.target()));
+                assertTrue(moves < CODE.fragments());
+                assertEquals(
+                        3,
+                        holders.stream().distinct().filter(node -> node.value() % 2 == 0).count());
+            }
+            sets.add(Set.copyOf(holders));
+        }
+        assertTrue(sets.size() < 1_000, sets.size() + " sets");
     }
 }
