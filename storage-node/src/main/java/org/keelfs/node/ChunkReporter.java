@@ -34,6 +34,9 @@ final class ChunkReporter {
 
     private static final int PART_CHUNKS = 4_096;
 
+    /** Each may cost a read of the index, for which the next heartbeat waits. */
+    private static final int PART_COPIES = 64;
+
     /** A server may have to read each row from a hard disk. */
     private static final long TIMEOUT_MS = 600_000;
 
@@ -126,7 +129,7 @@ final class ChunkReporter {
         long nowNs = nanoTime.getAsLong();
         boolean ofAll = nowNs - dueNs >= 0;
         List<Long> chunks =
-                ofAll ? chunksFrom.apply(from, PART_CHUNKS) : copies.takeDue(PART_CHUNKS, nowNs);
+                ofAll ? chunksFrom.apply(from, PART_CHUNKS) : copies.takeDue(PART_COPIES, nowNs);
         if (!ofAll && chunks.isEmpty()) {
             return null;
         }

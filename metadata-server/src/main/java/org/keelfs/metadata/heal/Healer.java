@@ -262,6 +262,9 @@ public final class Healer {
             census.afterNextCount(count -> present.onCount(count.chunkSets(), Set.of()));
         }
         if (log.read(tables -> present.findMoves(tables, chooser)).isWalked()) {
+            if (!nodes.areAllAlive(nowNs) || !chooser.hasFamilyPlace()) {
+                present.endConsolidation();
+            }
             beginMoves(chooser, nowNs);
         }
     }
@@ -393,7 +396,9 @@ public final class Healer {
             return; // An earlier move of this batch has changed the copysets.
         }
         boolean fills = chooser.urgency(row) >= MoveChooser.FILL;
-        if (fills) {
+        if (chooser.urgency(row) == MoveChooser.SURPLUS) {
+            families.onConsolidation(row, move);
+        } else if (fills) {
             families.onMove(row, move);
         }
         boolean waits = moving.isBusy(chunk) || moving.waits(chunk);

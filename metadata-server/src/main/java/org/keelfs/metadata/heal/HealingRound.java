@@ -45,6 +45,11 @@ final class HealingRound {
     /** Ticks of lesser moves until urgent chunks get another look: half a minute. */
     private static final int LESSER_TICKS = 300;
 
+    /**
+     * Consolidation takes days. A round gives it a minute, so that other moves are found in time.
+     */
+    static final int SURPLUS_TICKS = 600;
+
     /** Pause before the next round while chunks are on their way or have to be tried again. */
     private static final long PAUSE_NS = 2_000_000_000L;
 
@@ -75,7 +80,7 @@ final class HealingRound {
 
     private String needs = "";
 
-    /** Ticks left for lesser moves; 0: the round has had no urgent move. */
+    /** Ticks left for lesser moves; 0: no limit runs. */
     private int lesserTicks;
 
     /**
@@ -218,7 +223,16 @@ final class HealingRound {
             cut = true;
         }
         limitLesserMoves();
+        if (nodesChanged) {
+            endConsolidation();
+        }
         return this;
+    }
+
+    /** Gives up the moves from surplus sets that are known so far. */
+    void endConsolidation() {
+        sets.remove(MoveChooser.SURPLUS);
+        wishes.tailSet(new PendingMove(MoveChooser.SURPLUS, new ChunkId(0))).clear();
     }
 
     /** An urgent move may fail, or leave another one. Rebalancing behind it may take days. */
@@ -226,10 +240,15 @@ final class HealingRound {
         if (!wishes.isEmpty() && wishes.first().urgency() < MoveChooser.RACK) {
             lesserTicks = LESSER_TICKS;
         } else if (lesserTicks > 0 && --lesserTicks == 0) {
+            endConsolidation();
+            cut |= !isOver();
             sets.clear();
             wishes.clear();
-            cut = true;
             unfinished = true;
+        } else if (lesserTicks == 0
+                && !wishes.isEmpty()
+                && wishes.first().urgency() == MoveChooser.SURPLUS) {
+            lesserTicks = SURPLUS_TICKS;
         }
     }
 
@@ -313,7 +332,7 @@ final class HealingRound {
             return false;
         }
         MoveChooser.Obstacle obstacle = chooser.obstacle(row);
-        if (obstacle == MoveChooser.Obstacle.NO_MAJORITY) {
+        if (obstacle == MoveChooser.Obstacle.NO_MAJORITY && urgency < MoveChooser.SURPLUS) {
             needs = "a node with another replica of " + row.id() + " has to come back";
         } else if (obstacle == MoveChooser.Obstacle.NO_TARGET && urgency < MoveChooser.RACK) {
             needs = "one more storage node with free space is needed";

@@ -174,6 +174,9 @@ public final class PackHealer {
             census.afterNextCount(count -> present.onCount(count.packSets(), count.damagedPacks()));
         }
         if (context.log().read(tables -> present.findRebuilds(tables, chooser)).isWalked()) {
+            if (!nodes.areAllAlive(nowNs)) {
+                present.endConsolidation();
+            }
             beginRebuilds(chooser, nowNs);
         }
     }

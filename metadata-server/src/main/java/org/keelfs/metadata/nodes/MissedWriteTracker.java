@@ -8,6 +8,7 @@ import java.util.SequencedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.keelfs.base.Clock;
+import org.keelfs.base.TokenBuckets;
 import org.keelfs.lease.LeaseTable;
 import org.keelfs.lock.LockTable;
 import org.keelfs.metadata.log.MetadataLog;
@@ -37,6 +38,12 @@ public final class MissedWriteTracker {
 
     /** Sessions of one connection whose files are read. A mount has one. */
     private static final int SESSIONS_MAX = 4;
+
+    /**
+     * A client could drop its connection again and again. So 20,000 files a second are taken at
+     * most.
+     */
+    private final TokenBuckets taken = new TokenBuckets(50_000, FILES_MAX);
 
     private final MetadataLog log;
     private final Clock clock;
@@ -131,11 +138,13 @@ public final class MissedWriteTracker {
     }
 
     private void onSilent(SessionId session) {
-        if (unlisted.size() >= FILES_MAX) {
+        if (unlisted.size() >= FILES_MAX || !taken.hasTokens("", clock.nanoTime())) {
             compareAll(clock.nanoTime());
             return;
         }
-        leases.writable(session, Integer.MAX_VALUE).forEach(file -> unlisted.put(file, 0L));
+        var files = leases.writable(session, Integer.MAX_VALUE);
+        taken.take("", files.size(), clock.nanoTime());
+        files.forEach(file -> unlisted.put(file, 0L));
         log.read(tables -> sharedDevices(tables, session)).forEach(file -> unlisted.put(file, 0L));
         listChunks(NodeTable.MISSED_CHUNKS_MAX);
     }

@@ -770,6 +770,12 @@ public final class NodeTable {
         return nodes.values().stream().allMatch(n -> n.row.gone() || n.report.totalBytes() > 0);
     }
 
+    /** Whether each node that is not removed is alive. */
+    public boolean areAllAlive(long nowNs) {
+        return nodes.values().stream()
+                .allMatch(node -> node.row.gone() || isAlive(node.row.id(), nowNs));
+    }
+
     /** Whether the server has only just begun to listen, and some node has not found it yet. */
     public boolean awaitsRegistrations(long nowNs) {
         return nowNs - listensSinceNs < silenceNs && !haveAllReported();

@@ -149,7 +149,7 @@ public final class Copysets {
                     if (gain > bestGain
                             && !set.contains(out.node())
                             && !ids.contains(id)
-                            && MoveChooser.with(members, out.node(), target).isAsSafeAs(spread)) {
+                            && spread.allowsSwap(out, target)) {
                         best = new MoveChooser.Move(out.node(), id);
                         bestGain = gain;
                     }

@@ -17,6 +17,11 @@ public final class FamilyMoves {
     /** By key id. */
     private final Map<Long, MoveChooser.Move> begun = new HashMap<>();
 
+    /** Those that leave a surplus set, with that set. Their moves would concern nearly all sets. */
+    private final Map<Long, ReplicaSet> surplus = new HashMap<>();
+
+    private final Set<ReplicaSet> surplusSets = new HashSet<>();
+
     /** Families of which this walk has found a member that has to move. */
     private final Set<Long> unfinished = new HashSet<>();
 
@@ -31,9 +36,15 @@ public final class FamilyMoves {
 
     /** Whether chunks on these nodes may have to follow their family. */
     boolean concern(ReplicaSet replicas) {
-        return begun.values().stream()
-                .anyMatch(
-                        move -> replicas.contains(move.out()) && !replicas.contains(move.target()));
+        return surplusSets.contains(replicas)
+                || (begun.size() > surplus.size()
+                        && begun.entrySet().stream()
+                                .anyMatch(
+                                        each ->
+                                                replicas.contains(each.getValue().out())
+                                                        && !replicas.contains(
+                                                                each.getValue().target())
+                                                        && !surplus.containsKey(each.getKey())));
     }
 
     /** Number of families on their way. */
@@ -49,9 +60,21 @@ public final class FamilyMoves {
         }
     }
 
+    /** The same for a chunk that leaves a surplus set. */
+    public void onConsolidation(ChunkRow row, MoveChooser.Move move) {
+        onMove(row, move);
+        if (hasRelatives(row)) {
+            surplus.put(row.keyId(), row.replicas());
+            surplusSets.add(row.replicas());
+        }
+    }
+
     /** A walk has seen all chunks. Forgets the families that have arrived. */
     public void onWalked() {
         begun.keySet().retainAll(unfinished);
+        surplus.keySet().retainAll(unfinished);
+        surplusSets.clear();
+        surplusSets.addAll(surplus.values());
         unfinished.clear();
     }
 }

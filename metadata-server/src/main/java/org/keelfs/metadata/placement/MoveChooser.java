@@ -143,7 +143,12 @@ public final class MoveChooser {
         if (families.of(row) != null) {
             return following(row) == null ? NONE : FILL;
         }
-        return families.count() < familiesMax ? urgency : NONE;
+        return hasFamilyPlace() ? urgency : NONE;
+    }
+
+    /** Whether one more family may begin a move that is not urgent. */
+    public boolean hasFamilyPlace() {
+        return families.count() < familiesMax;
     }
 
     /** Whether some chunks on these nodes may have to follow their family to an emptier disk. */
@@ -386,7 +391,7 @@ public final class MoveChooser {
         return nodes.stream().filter(node -> !node.node().equals(out)).toList();
     }
 
-    static Spread with(List<Candidate> members, NodeId out, Candidate target) {
+    private static Spread with(List<Candidate> members, NodeId out, Candidate target) {
         var spread = new Spread(without(members, out));
         spread.add(target);
         return spread;

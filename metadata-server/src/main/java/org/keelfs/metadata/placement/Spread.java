@@ -70,4 +70,13 @@ public final class Spread {
                 && mostOnOneHost() <= other.mostOnOneHost()
                 && Collections.max(racks.values()) <= Collections.max(other.racks.values());
     }
+
+    /**
+     * Whether the target would share its rack and its host with no more replicas than this member
+     * does.
+     */
+    boolean allowsSwap(Candidate member, Candidate target) {
+        return (member.rack().equals(target.rack()) || inRackOf(target) < inRackOf(member))
+                && (hostOf(member).equals(hostOf(target)) || onHostOf(target) < onHostOf(member));
+    }
 }

@@ -7,12 +7,17 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
+import java.util.SplittableRandom;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.keelfs.metadata.nodes.CountedTables;
 import org.keelfs.metadata.placement.Candidate;
+import org.keelfs.metadata.placement.Copysets;
 import org.keelfs.metadata.placement.FamilyMoves;
 import org.keelfs.metadata.placement.FragmentChooser;
 import org.keelfs.metadata.placement.MoveChooser;
@@ -223,5 +228,34 @@ class HealingRoundTest {
                 round.remove(wish);
             }
         }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void consolidationGivesWayAfterAMinuteOrAtAFault(boolean fault) {
+        List<Candidate> many =
+                IntStream.rangeClosed(1, 30)
+                        .mapToObj(i -> new Candidate(new NodeId(i), "", "", 1L << 40, 0, 0, true))
+                        .toList();
+        var random = new SplittableRandom(1);
+        LongStream.range(1, 4_000)
+                .forEach(
+                        id ->
+                                rows.addChunks(
+                                        id, 1, random.ints(1, 31).distinct().limit(3).toArray()));
+        List<NodeSetCount> sets = new ArrayList<>();
+        rows.tables.nodeSets().forEachCount(sets::add);
+        var reusing = new MoveChooser(many, many, Set.of(), Map.of()).reusing(new Copysets(sets));
+        count();
+        for (int i = 0; i < (fault ? 1 : HealingRound.SURPLUS_TICKS); i++) {
+            assertEquals(
+                    MoveChooser.SURPLUS,
+                    Objects.requireNonNull(round.findMoves(rows.tables, reusing).first())
+                            .urgency());
+        }
+        if (fault) {
+            round.onNodesChanged();
+        }
+        assertTrue(round.findMoves(rows.tables, reusing).isOver() && round.isUnfinished());
     }
 }

@@ -92,7 +92,7 @@ public final class ReplicaPuller implements AutoCloseable {
     /** Takes an order. Never waits. */
     public void onOrder(RpcRequest request) {
         var order = request.decode(MoveChunkRequest.parser());
-        if (!order.getRepairSectors()) {
+        if (!order.getRepairSectors() && !order.getOnlySeal()) {
             recent.add(order.getChunk(), System.nanoTime());
         }
         Executor moving = order.getSmall() ? small : executor;
