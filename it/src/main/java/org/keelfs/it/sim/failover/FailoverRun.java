@@ -216,13 +216,12 @@ public final class FailoverRun {
     }
 
     private SimRows committedRows() {
-        return raft.servers.stream()
-                .map(SimServer::rows)
+        return Stream.concat(raft.servers.stream().map(SimServer::rows), raft.lostRows.stream())
                 .max(Comparator.comparingLong(SimRows::position))
                 .orElseThrow();
     }
 
-    /** The latest tables that any server has. */
+    /** The latest tables that any server has had. */
     Tables committed() {
         return committedRows().tables();
     }

@@ -29,6 +29,10 @@ final class SimRaft {
 
     final List<SimServer> servers = new ArrayList<>();
     final List<Entry> committed = new ArrayList<>();
+
+    /** The tables of servers that have lost them. No other server may have applied as much yet. */
+    final List<SimRows> lostRows = new ArrayList<>();
+
     private final FailoverRun run;
     private final List<Entry> uncommitted = new ArrayList<>();
 

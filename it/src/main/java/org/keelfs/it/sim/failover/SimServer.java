@@ -212,6 +212,7 @@ final class SimServer {
         kill();
         down = false;
         if (donor != null) {
+            raft.lostRows.add(rows);
             snapshot = donor.snapshot;
             rows = snapshot.rows().copy();
             indexOfRows = snapshot.index();
