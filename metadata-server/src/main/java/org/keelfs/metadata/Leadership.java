@@ -15,6 +15,7 @@ import org.keelfs.metadata.raft.MemberChanges;
 import org.keelfs.metadata.raft.RaftMember;
 import org.keelfs.metadata.raft.RatisLog;
 import org.keelfs.process.LastLogError;
+import org.keelfs.process.Release;
 import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
@@ -264,6 +265,7 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
                         .setLeader(membership == null)
                         // A member does not know its peers before Raft has started.
                         .setFormat(membership == null ? MetadataFormat.NEWEST : 0)
+                        .setRelease(Release.VERSION)
                         .setDiskFull(parts.disk().isFull())
                         .setSyncMs(disk.syncMs())
                         .setLastErrorMs(LastLogError.timeMs())
@@ -272,7 +274,12 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
 
     @Override
     public long callDelayNs() {
-        return gate.delayNs();
+        // A silent leader refuses the renewals, so they do not wait in the gate.
+        return Math.max(
+                gate.delayNs(),
+                serving instanceof OpenTerm now && now.log instanceof RatisLog replicated
+                        ? replicated.unprovenNs()
+                        : 0);
     }
 
     /** The term that takes calls, or null. */

@@ -161,6 +161,14 @@ public final class Proposer {
         return arrivedNs - leadsUntilNs < 0;
     }
 
+    /**
+     * For how long no commit has proven that this server leads, or 0. Mounts may renew elsewhere by
+     * now.
+     */
+    public long unprovenNs(long nowNs) {
+        return Math.max(0, nowNs - leadsUntilNs);
+    }
+
     /** Time until {@link #next} has an entry, if none is on its way; 0: now. */
     public long delayNs(long nowNs) {
         Layer first = layers.peekFirst();

@@ -12,6 +12,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.keelfs.it.cluster.Tags;
 import org.keelfs.it.sim.failover.FailoverCounts;
+import org.keelfs.it.sim.failover.FailoverFault;
 import org.keelfs.it.sim.failover.FailoverOptions;
 import org.keelfs.it.sim.failover.FailoverRules;
 import org.keelfs.it.sim.failover.FailoverRun;
@@ -73,6 +74,13 @@ class FailoverSimulatorTest {
     @Tag(Tags.VARIANTS)
     void thePromisesHoldOverManySeeds() {
         playSwarm(LONG_SEEDS);
+    }
+
+    /** Its successor's disk hangs too, so it hears of no election for longer than a lease term. */
+    @Test
+    void aLeaderThatHasGivenWayEvictsNobody() {
+        var options = FailoverOptions.of(59, FailoverFault.HUNG_LEADER_DISK);
+        assertNull(FailoverRun.run(59, options, new FailoverRules(), false).violation());
     }
 
     private static void playSuspensions(int seeds) {

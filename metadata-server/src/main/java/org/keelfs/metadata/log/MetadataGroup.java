@@ -12,7 +12,7 @@ public interface MetadataGroup {
     /** The state of each member, by name. Only the leader knows that of the others. */
     List<MemberStatus> status();
 
-    /** How long the oldest call has waited for a commit before the services get it (R10), or 0. */
+    /** For how long calls have not reached the services, for lack of a commit (R10), or 0. */
     default long callDelayNs() {
         return 0;
     }

@@ -97,6 +97,11 @@ public final class RatisLog implements MetadataLog {
         return !ended && proposer.mayServe(arrivedNs);
     }
 
+    /** See {@link Proposer#unprovenNs}. */
+    public long unprovenNs() {
+        return proposer.unprovenNs(System.nanoTime());
+    }
+
     public boolean hasEnded() {
         return ended;
     }

@@ -80,6 +80,10 @@ final class SimLog implements MetadataLog {
         return proposer.mayServe(arrivedNs);
     }
 
+    long unprovenNs() {
+        return proposer.unprovenNs(nowNs());
+    }
+
     /** The rows of the entry that is on its way. */
     List<RowChange> unanswered() {
         return inFlight == null ? List.of() : inFlight.getRowsList();

@@ -147,7 +147,7 @@ final class SimTerm implements RpcHandler, MetadataGroup {
 
     @Override
     public long callDelayNs() {
-        return server.callDelayNs();
+        return Math.max(server.callDelayNs(), log.unprovenNs());
     }
 
     private int renewMs() {
