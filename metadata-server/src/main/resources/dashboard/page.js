@@ -90,6 +90,7 @@ function showHealth(view) {
   health.className = cluster.healthy ? 'good' : cluster.replicated ? 'warn' : 'bad';
   document.title = `${cluster.healthy ? '' : '! '}Keelfs`;
   list('attention', cluster.attention);
+  list('upgrade', cluster.upgrade.map(each => each.summary));
   const waits = cluster.busiestMounts.flatMap((mount) => mount.waits.map((wait) => `${mount.mount}: ${words(wait)}`));
   list('waiting', waits.length > ROWS_MAX ? [...waits.slice(0, ROWS_MAX), `${waits.length - ROWS_MAX} more: see the mounts below`] : waits);
 }

@@ -35,6 +35,7 @@ public record ClusterReport(
         SnapshotReport snapshots,
         BackupReport backups,
         List<ReplicationReport> replication,
+        List<UpgradeReport> upgrade,
         long sharedHostChunks,
         long sharedRackChunks,
         Healing healing,
@@ -146,6 +147,7 @@ public record ClusterReport(
                 SnapshotReport.of(status),
                 BackupReport.of(status),
                 ReplicationReport.of(status),
+                UpgradeReport.of(status),
                 status.getSharedHostChunks(),
                 status.getSharedRackChunks(),
                 new Healing(

@@ -41,12 +41,7 @@ public final class SessionReport {
                                 Duration.ZERO));
             }
         }
-        var lines = new ArrayList<>(ProblemLines.summedUp(all));
-        if (status.getFormat() == 0) {
-            lines.add(
-                    "unreachable mounts are evicted, not suspended, until all metadata servers run release 0.2.0 or later");
-        }
-        return lines;
+        return ProblemLines.summedUp(all);
     }
 
     /**

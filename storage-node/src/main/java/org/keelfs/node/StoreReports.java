@@ -8,6 +8,7 @@ import org.keelfs.base.StallWatch;
 import org.keelfs.node.heal.RecentCopies;
 import org.keelfs.node.index.ChunkIndex;
 import org.keelfs.node.store.SectorStore;
+import org.keelfs.process.Release;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.NonVotingCodec;
 import org.keelfs.wire.proto.MetadataProto.HeartbeatRequest;
@@ -51,6 +52,7 @@ record StoreReports(
     HeartbeatRequest.Builder heartbeat() {
         var request =
                 HeartbeatRequest.newBuilder()
+                        .setRelease(Release.VERSION)
                         .setStoreIdentity(ByteString.copyFrom(store.identity().identity()))
                         .setTotalBytes(store.totalBytes())
                         .setFreeBytes(store.freeBytes())

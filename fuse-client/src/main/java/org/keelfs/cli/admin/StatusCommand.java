@@ -21,6 +21,7 @@ import org.keelfs.report.ReplicationReport;
 import org.keelfs.report.SessionReport;
 import org.keelfs.report.SnapshotReport;
 import org.keelfs.report.Units;
+import org.keelfs.report.UpgradeReport;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.NodeState;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
@@ -133,10 +134,11 @@ public final class StatusCommand implements Callable<Integer> {
             System.out.println(PackReport.of(status).line());
         }
         SnapshotReport.lines(status).forEach(System.out::println);
+        UpgradeReport.of(status).forEach(each -> System.out.println(each.summary()));
         SessionReport.lines(status).forEach(System.out::println);
         ReplicationReport.lines(status).forEach(System.out::println);
         System.out.println(BackupReport.of(status).summary());
-        if (status.getBackupKeyId().isEmpty()) {
+        if (status.getBackupKeyId().isEmpty() && status.getFormat() != 0) {
             System.out.println(
                     "backups are not encrypted: run keelfs metadata backup-key on the host of a metadata server");
         }

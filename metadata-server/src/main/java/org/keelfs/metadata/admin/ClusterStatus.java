@@ -28,6 +28,7 @@ import org.keelfs.metadata.snapshot.SnapshotSummaries;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.namespace.Restores;
+import org.keelfs.process.Release;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.SessionReport;
 import org.keelfs.rpc.RpcPeer;
@@ -170,6 +171,7 @@ public final class ClusterStatus {
                                         mount ->
                                                 mount.getWaitsCount() > 0
                                                         || mount.getAddress().isEmpty())
+                                .thenComparing(mount -> Release.isOlder(mount.getVersion()))
                                 .thenComparingLong(ClusterStatus::traffic)
                                 .reversed())
                 .limit(MessageLimits.MOUNTS_SHOWN_MAX)
@@ -246,6 +248,7 @@ public final class ClusterStatus {
         boolean alive = nodes.isAlive(row.id(), nowNs);
         long maintainedMs = row.maintainedUntilMs() - clock.wallNs() / 1_000_000;
         return NodeStatus.newBuilder()
+                .setRelease(report.release())
                 .setLastScrubMs(report.lastScrubMs())
                 .setDamagedSectors(report.damagedSectors())
                 .setRepairedSectors(report.repairedSectors())

@@ -10,6 +10,7 @@ import org.keelfs.wire.MessageLimits;
  * State of a storage node, as its heartbeats report it. The counts begin with the start of the
  * node.
  *
+ * @param release its version; empty: the node has not told yet
  * @param chunks replicas that it has
  * @param trafficBytes sent and received
  * @param lastScrubMs end of the last complete scrub, milliseconds since 1970; 0: there was none
@@ -25,6 +26,7 @@ import org.keelfs.wire.MessageLimits;
  * @param unreadable some chunks with damaged sectors; null: the node has not told yet
  */
 public record NodeReport(
+        String release,
         long totalBytes,
         long freeBytes,
         long chunks,
@@ -43,6 +45,7 @@ public record NodeReport(
     /** Of a node that has just started. */
     public static NodeReport started(long totalBytes, long freeBytes, long chunks) {
         return new NodeReport(
+                "",
                 totalBytes,
                 freeBytes,
                 chunks,

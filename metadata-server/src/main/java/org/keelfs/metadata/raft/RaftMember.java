@@ -39,6 +39,7 @@ import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.storage.RaftStorage.StartupOption;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.metadata.store.StoreBudget;
+import org.keelfs.process.Release;
 import org.keelfs.replication.SlowLeaderDetector;
 import org.keelfs.schema.MetadataFormat;
 import org.keelfs.schema.Tables;
@@ -287,6 +288,7 @@ public final class RaftMember implements AutoCloseable {
                     .setDiskFull(setup.isDiskFull().getAsBoolean())
                     .setSyncMs(setup.syncMs().getAsInt())
                     .setFormat(MetadataFormat.NEWEST)
+                    .setRelease(Release.VERSION)
                     .setLastErrorMs(setup.lastErrorMs().getAsLong())
                     .build();
         }
@@ -302,6 +304,7 @@ public final class RaftMember implements AutoCloseable {
                 .setDiskFull(state.getDiskFull())
                 .setSyncMs(state.getSyncMs())
                 .setFormat(state.getFormat())
+                .setRelease(heard == null ? "" : Release.reported(state.getRelease()))
                 .setHeapMib(
                         heard != null && state.getHeapMib() == 0
                                 ? FIXED_HEAP_MIB

@@ -21,6 +21,7 @@ import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.keelfs.base.AtomicFile;
 import org.keelfs.base.StallWatch;
+import org.keelfs.process.Release;
 import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
@@ -91,6 +92,7 @@ final class RaftPort implements RpcHandler, AutoCloseable {
         return RaftReply.newBuilder()
                 .setSyncMs(syncMs.getAsInt())
                 .setFormat(MetadataFormat.NEWEST)
+                .setRelease(Release.VERSION)
                 .setHeapMib((int) (Runtime.getRuntime().maxMemory() >> 20))
                 .setLastErrorMs(lastErrorMs.getAsLong());
     }

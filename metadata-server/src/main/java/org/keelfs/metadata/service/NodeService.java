@@ -30,6 +30,7 @@ import org.keelfs.metadata.transaction.PutNodeTransaction;
 import org.keelfs.metrics.Latencies;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
+import org.keelfs.process.Release;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.RpcRequest;
@@ -275,6 +276,7 @@ public final class NodeService {
 
     private static NodeReport report(HeartbeatRequest request, Set<ChunkId> unreadable) {
         return new NodeReport(
+                Release.reported(request.getRelease()),
                 plausible(request.getTotalBytes()),
                 plausible(request.getFreeBytes()),
                 request.getChunks(),

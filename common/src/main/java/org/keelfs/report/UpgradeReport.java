@@ -1,0 +1,119 @@
+package org.keelfs.report;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.keelfs.base.Printable;
+import org.keelfs.process.Release;
+import org.keelfs.wire.proto.MetadataProto.MemberStatus;
+import org.keelfs.wire.proto.MetadataProto.NodeStatus;
+import org.keelfs.wire.proto.MetadataProto.StatusReply;
+
+/**
+ * Processes of one kind that run an older release than this program. They leave the cluster
+ * healthy.
+ *
+ * @param kind metadata-server, storage-node or mount
+ * @param names of the processes; of mounts at most those that the status lists
+ * @param waiting the features that wait for them
+ * @param summary all of this in one line
+ */
+public record UpgradeReport(String kind, List<String> names, List<String> waiting, String summary) {
+    private static final int NAMES_MAX = 5;
+
+    private static final List<String> WAITING_FOR_SERVERS =
+            List.of(
+                    "suspension of unreachable mounts",
+                    "encrypted and exact backups",
+                    "volume set --replicas",
+                    "the security fixes");
+    private static final List<String> WAITING_FOR_NODES =
+            List.of(
+                    "relayed writes",
+                    "fewer replicas",
+                    "catch-up in the background",
+                    "comparison of bytes by fsck --deep");
+    private static final List<String> WAITING_FOR_MOUNTS =
+            List.of(
+                    "waiting through outages",
+                    "suspension",
+                    "refusal of revoked nodes",
+                    "keelfs sync and trace");
+
+    /** One report for each kind with old processes. Empty when the upgrade is finished. */
+    public static List<UpgradeReport> of(StatusReply status) {
+        List<UpgradeReport> all = new ArrayList<>();
+        // The format also waits for a member that has never answered this leader.
+        List<String> servers =
+                status.getMembersList().stream()
+                        .filter(
+                                each ->
+                                        Release.isOlder(each.getRelease())
+                                                || (each.getRelease().isEmpty()
+                                                        && status.getFormat() == 0))
+                        .map(each -> each.getMember().getName())
+                        .toList();
+        List<String> oldLeader =
+                status.getMembersList().stream()
+                        .filter(UpgradeReport::isOldLeader)
+                        .map(each -> each.getMember().getName())
+                        .toList();
+        if (oldLeader.isEmpty()) {
+            all.add(of("metadata-server", servers, "", WAITING_FOR_SERVERS));
+        } else {
+            all.add(
+                    of(
+                            "metadata-server",
+                            oldLeader,
+                            " (this leader cannot name other old servers or nodes)",
+                            WAITING_FOR_SERVERS));
+        }
+        List<String> nodes =
+                status.getNodesList().stream()
+                        .filter(each -> Release.isOlder(each.getRelease()))
+                        .map(NodeStatus::getName)
+                        .sorted()
+                        .toList();
+        var waiting = new ArrayList<>(WAITING_FOR_NODES);
+        if (2 * nodes.size() >= status.getNodesCount()) {
+            waiting.addFirst("exact backups");
+        }
+        all.add(of("storage-node", nodes, "", waiting));
+        all.add(
+                of(
+                        "mount",
+                        status.getMountsList().stream()
+                                .filter(each -> Release.isOlder(each.getVersion()))
+                                .map(ClusterReport::location)
+                                .sorted()
+                                .toList(),
+                        " (mount again after the upgrade of the host)",
+                        WAITING_FOR_MOUNTS));
+        return all.stream().filter(each -> !each.names.isEmpty()).toList();
+    }
+
+    private static UpgradeReport of(
+            String kind, List<String> names, String remark, List<String> waiting) {
+        String summary =
+                "not upgraded yet: %s%s %s%s%s. Features that wait: %s"
+                        .formatted(
+                                kind.replace('-', ' '),
+                                names.size() == 1 ? "" : "s",
+                                String.join(
+                                        ", ", names.subList(0, Math.min(NAMES_MAX, names.size()))),
+                                names.size() > NAMES_MAX
+                                        ? " and %d more".formatted(names.size() - NAMES_MAX)
+                                        : "",
+                                remark,
+                                String.join(", ", waiting));
+        return new UpgradeReport(kind, names, waiting, Printable.of(summary));
+    }
+
+    /** Whether release 0.1.0 has answered. It silently ignores the new fields of requests. */
+    public static boolean hasOldLeader(StatusReply status) {
+        return status.getMembersList().stream().anyMatch(UpgradeReport::isOldLeader);
+    }
+
+    private static boolean isOldLeader(MemberStatus member) {
+        return member.getLeader() && member.getRelease().isEmpty();
+    }
+}
