@@ -142,7 +142,7 @@ public final class CoordCommand implements Callable<Integer> {
         if (replication != null && replication != earlier) {
             throw new CliException(
                     ExitCode.USAGE,
-                    "the volume in %s was made with --replication %d"
+                    "the volume in %s was made with --replication %d: leave the option out, and use keelfs volume set"
                             .formatted(cluster.directory(), earlier));
         }
         requireNodes("--replication " + earlier, earlier);

@@ -121,7 +121,7 @@ final class SingleDevice implements BlockDevice, Attachment {
         if (lock.isLost()) {
             throw new FsException(
                     Errno.EIO,
-                    "this host was unreachable for too long, and has lost "
+                    "this host was unreachable, and has lost "
                             + name
                             + " with the writes since the last flush");
         }

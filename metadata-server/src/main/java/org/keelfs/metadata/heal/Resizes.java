@@ -19,6 +19,7 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
 import org.keelfs.namespace.Restores;
 import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.MetadataFormat;
 import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.MessageLimits;
@@ -206,7 +207,11 @@ public final class Resizes {
                             .setReplicas(volume.replicas())
                             .setResizing(volume.resizing() != 0)
                             .setFragile(hasNodes && volume.replicas() < VolumeRow.SAFE_REPLICAS)
-                            .setIntended(volume.replicasChosen() || volume.isPrivate());
+                            // Nobody can confirm the number before the upgrade allows it.
+                            .setIntended(
+                                    volume.replicasChosen()
+                                            || volume.isPrivate()
+                                            || !context.log().read(MetadataFormat::isNewest));
             if (passOf(volume) instanceof ResizePass pass) {
                 one.setChunks(pass.chunks)
                         .setChunksLeft(pass.left)

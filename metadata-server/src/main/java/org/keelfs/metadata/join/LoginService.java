@@ -67,7 +67,9 @@ public final class LoginService {
             if (!request.getLogin().getNewProof().isEmpty()) {
                 // The change holds also if the certificate is refused.
                 record.run();
-                return admit(request, user);
+                return admit(request, user).toBuilder()
+                        .setEndedLogins(request.getLogin().getEndsLogins())
+                        .build();
             }
             JoinReply reply = admit(request, user);
             record.run();

@@ -258,7 +258,11 @@ public final class BackupHolds {
                             state.getNightly()
                                     && policy.alertAfterMs() > 0
                                     && ageMs > policy.alertAfterMs())
-                    .setInexact(policy.count() > 0 ? state.getLast().getInexact() : "");
+                    // An upgrade waits for a healthy cluster, and no new backup would help.
+                    .setInexact(
+                            policy.count() > 0 && !marks.areMostOld()
+                                    ? state.getLast().getInexact()
+                                    : "");
         }
         if (!state.getFailure().isEmpty() && nowMs() - state.getFailedMs() < FAILURE_SHOWN_MS) {
             status.setFailure(state.getFailedBy() + " has failed: " + state.getFailure());
