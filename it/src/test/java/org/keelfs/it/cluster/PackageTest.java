@@ -12,7 +12,7 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -236,6 +236,85 @@ final class PackageTest {
             test -d /var/lib/keelfs/metadata1
             """;
 
+    /** The older package is replaced while programs use a mount, NFS and a block device. */
+    private static final String UPGRADE =
+            """
+            dpkg -i /older.deb
+            older=$(keelfs --version)
+            mkdir /disk1 /disk2 /disk3 /data
+            keelfs cluster create --name prod --host 127.0.0.1 --node /disk1 --node /disk2 --node /disk3
+            keelfs status --wait-nodes 3 --timeout 60
+            mount -t keelfs main /data
+            systemctl start keelfs-mount@srv
+            chmod 777 /data
+            head -c 20000000 /dev/urandom >/model
+            cp /model /data/plain
+            keelfs put /model packed --parity 2+1 --lz4
+            keelfs snapshot create before
+            keelfs quota set / --size 10G
+            keelfs block create disk --size 1M
+            systemd-run --unit nbd keelfs block serve disk --socket /run/disk
+            keelfs nfs export /data --to 127.0.0.0/8
+            sed -i 's/Period = .*;/Period = 5;/; s/Lifetime = .*;/Lifetime = 5;/' /etc/keelfs/nfs.conf
+            systemctl restart keelfs-nfs
+            nfs_has() { nfs-cat "nfs://127.0.0.1/data/$1?version=3&mountport=20048" | cmp - $2; }
+            await() { for i in $(seq 90); do if "$@"; then return; fi; sleep 1; done; return 1; }
+            await nfs_has plain /model
+            await test -S /run/disk
+            systemctl start keelfs-backup.service
+            cp /var/backups/keelfs/* /older.backup
+            (
+                set +x
+                while [ ! -e /stop ]; do
+                    date +%N | tee -a /log | dd of=/srv/log oflag=append conv=notrunc,fsync status=none
+                    cmp /log /data/log
+                    nfs_has log /log
+                    nbdcopy --flush /log 'nbd+unix:///?socket=/run/disk'
+                    cmp -n $(stat -c %s /log) /log /srv/block-devices/disk
+                    sleep 0.2
+                done
+            ) &
+            programs=$!
+            await test -s /log
+            dpkg -i /keelfs.deb
+            lines=$(wc -l </log)
+            await keelfs status
+            earlier=""
+            if [ "$older" != "$(keelfs --version)" ]; then
+                earlier=1
+                test "$(keelfs status | grep -c 'not upgraded yet')" = 1
+                keelfs status | grep 'not upgraded yet: mounts .*/data.*/srv.*block device disk'
+            fi
+            # The older mounts first need the code for packs and snapshots when their jars are gone.
+            compare() { for file in $1/{,.snapshots/before/}{plain,packed}; do cmp /model $file; done; }
+            compare /data
+            compare /srv
+            systemctl start keelfs-backup.service keelfs-pack.service
+            await sh -c "test \\$(wc -l </log) -gt $((lines + 10))"
+            touch /stop
+            wait $programs
+            # The new commands end the older mounts, with bytes that are not synced.
+            systemctl stop nbd
+            cp /model /srv/late1
+            systemctl restart keelfs-mount@srv
+            systemctl stop keelfs-nfs
+            cp /model /data/late2
+            umount /data
+            mount -t keelfs main /data
+            await nfs_has late1 /model
+            cmp /model /srv/late2
+            if keelfs status | grep 'not upgraded'; then exit 1; fi
+            keelfs fsck --deep
+            systemctl stop keelfs-nfs keelfs-mount@srv
+            umount /data
+            systemctl stop keelfs-metadata
+            keelfs metadata restore /older.backup ${earlier:+--unencrypted}
+            systemctl start keelfs-metadata
+            mount -t keelfs main /data
+            compare /data
+            test ! -e /data/late1
+            """;
+
     private static final String UNIT =
             """
             [Unit]
@@ -248,19 +327,19 @@ final class PackageTest {
             """;
 
     @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
-    Path directory;
+    static Path directory;
 
-    private Path host;
+    private static Path host;
 
     /** A minimal Debian with the package in its root directory. */
-    @BeforeEach
-    void install() throws IOException {
+    @BeforeAll
+    static void install() throws IOException {
         host = directory.resolve("host");
         Path project = Path.of(System.getProperty("keelfs.root"));
         Map<String, String> environment = new TreeMap<>();
         environment.put("JAVA_HOME", System.getProperty("java.home"));
         String debian =
-                "debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,fuse3,libisal2,procps,netbase,nfs-ganesha,nfs-ganesha-vfs,libnfs-utils stable '%s'"
+                "debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,fuse3,libisal2,procps,netbase,nfs-ganesha,nfs-ganesha-vfs,libnfs-utils,libnbd-bin stable '%s'"
                         .formatted(host);
         String build = "unset KEELFS_CLASSPATH KEELFS_TRAIN; scripts/package";
         String built;
@@ -274,22 +353,36 @@ final class PackageTest {
                 Path.of(built.strip()),
                 host.resolve("keelfs.deb"),
                 StandardCopyOption.REPLACE_EXISTING);
+        Files.copy(
+                Path.of(System.getProperty("keelfs.older.package", built.strip())),
+                host.resolve("older.deb"));
         Path units = host.resolve("etc/systemd/system");
         Files.writeString(units.resolve("test.service"), UNIT);
         Path wants = Files.createDirectories(units.resolve("multi-user.target.wants"));
         Files.createSymbolicLink(wants.resolve("test.service"), Path.of("../test.service"));
+        Shell.bash(directory, Map.of(), "cp -a host upgraded", PREPARE).orThrow();
     }
 
     @Test
     void aHostWorksWithItForItsWholeLife() throws IOException {
-        boot(FIRST_DAY);
-        boot(SECOND_DAY);
+        boot(host, FIRST_DAY);
+        boot(host, SECOND_DAY);
         // Its links lead out of the directory, which JUnit would report one by one.
         Shell.bash(directory, Map.of(), "rm -rf --one-file-system host", PREPARE).orThrow();
     }
 
+    /**
+     * {@code -Dkeelfs.older.package=FILE} names the package of the last release. Default: that of
+     * this build.
+     */
+    @Test
+    void anUpgradeFailsNoCall() throws IOException {
+        boot(directory.resolve("upgraded"), UPGRADE);
+        Shell.bash(directory, Map.of(), "rm -rf --one-file-system upgraded", PREPARE).orThrow();
+    }
+
     /** Boots the host, runs a script on it, and shuts it down. */
-    private void boot(String script) throws IOException {
+    private static void boot(Path host, String script) throws IOException {
         Path file = host.resolve("test.sh");
         Files.writeString(
                 file,

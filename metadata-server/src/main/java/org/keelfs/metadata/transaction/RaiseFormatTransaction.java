@@ -6,14 +6,19 @@ import org.keelfs.metadata.log.Transaction;
 import org.keelfs.schema.Counter;
 import org.keelfs.schema.MetadataFormat;
 import org.keelfs.schema.Tables;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Allows rows of the newest format, for good. */
 public record RaiseFormatTransaction() implements Transaction<Boolean> {
+    private static final Logger LOG = LoggerFactory.getLogger(RaiseFormatTransaction.class);
+
     /** Submits the command if it is due, and all members read the newest format. */
     public static void submitIfDue(MetadataLog log, MetadataGroup group) {
         if (!log.read(MetadataFormat::isNewest)
                 && group.status().stream()
                         .allMatch(member -> member.getFormat() >= MetadataFormat.NEWEST)) {
+            LOG.info("The metadata gets format {}", MetadataFormat.NEWEST);
             var _ = log.submit(new RaiseFormatTransaction());
         }
     }

@@ -10,11 +10,13 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.LongConsumer;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
+import org.keelfs.base.Plural;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.node.store.GroupCommit;
@@ -30,6 +32,8 @@ import org.keelfs.register.ReplicaState;
 import org.keelfs.register.ReplicaTable;
 import org.keelfs.register.StampRun;
 import org.keelfs.register.ValueRun;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The state of every chunk on this node, and the locations of its sectors in the log. {@link
@@ -42,6 +46,8 @@ import org.keelfs.register.ValueRun;
  * are applied in log order.
  */
 public final class ChunkIndex implements SectorIndex, ReplicaTable {
+    private static final Logger LOG = LoggerFactory.getLogger(ChunkIndex.class);
+
     /* A checkpoint notes the log's end P and then visits each stripe. It encodes the changed
      * entries under the stripe's lock, and writes them when the log is durable up to the last of
      * them. The entries stay in memory until then. So written entries may be newer than P: each
@@ -114,12 +120,16 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
 
     @Override
     public void load(LiveBytes live) {
+        var converted = new AtomicLong();
         this.live = live;
         file.forEach(
                 (bytes, chunk) -> {
                     var entry = ChunkEntry.decode(file, chunk, bytes);
                     if (entry.dirty) {
                         file.write(entry.takeChanges()); // A long map of format 8.
+                        if (converted.getAndIncrement() == 0) {
+                            LOG.info("Converting the index of release 0.1.0");
+                        }
                     }
                     entry.countLive(live);
                     families.onLoaded(entry);
@@ -134,6 +144,9 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
                         onLoading.run();
                     }
                 });
+        if (converted.get() > 0) {
+            LOG.info("The index of {} is converted", Plural.of(converted.get(), "chunk"));
+        }
     }
 
     @Override
