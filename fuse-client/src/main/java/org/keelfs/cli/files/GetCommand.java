@@ -93,6 +93,11 @@ public final class GetCommand implements Callable<Integer> {
                                         + name
                                         + " were rebuilt from parity, without "
                                         + without));
+            } else if (!packer.awayNodes().isEmpty()) {
+                System.err.println(
+                        Printable.of(
+                                "note: %s was read from the other nodes, without %s"
+                                        .formatted(name, packer.awayNodes())));
             }
         }
     }

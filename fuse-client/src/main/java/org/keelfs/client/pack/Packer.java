@@ -182,6 +182,11 @@ public final class Packer implements AutoCloseable {
         return parts.io().degradedNodes();
     }
 
+    /** {@link FragmentIo#awayNodes}. */
+    public String awayNodes() {
+        return parts.io().awayNodes();
+    }
+
     /**
      * Packs a chunk in its place. No byte, time or size of the file changes. This client must not
      * write the file.

@@ -90,6 +90,11 @@ public final class FragmentIo {
         return nodes.degraded();
     }
 
+    /** The nodes of the used chunks that are down or do not answer, as text. Empty: none. */
+    public String awayNodes() {
+        return nodes.away();
+    }
+
     /**
      * Sends one operation. The future completes on an event loop, within the time of an attempt,
      * and never with a failure.

@@ -30,6 +30,7 @@ public final class NodeConnections implements AutoCloseable {
     private final Set<NodeId> degraded = new java.util.concurrent.ConcurrentSkipListSet<>();
     private final NodeDialer dialer;
     private final Set<NodeId> removed = ConcurrentHashMap.newKeySet();
+    private final Set<NodeId> down = ConcurrentHashMap.newKeySet();
     private final QuorumConfig config;
     private final NodeDistances distances;
     private final ReadSources sources;
@@ -68,7 +69,10 @@ public final class NodeConnections implements AutoCloseable {
             removed.remove(node);
         }
         if (!replica.getAlive()) {
+            down.add(node);
             link(node).onTrouble();
+        } else {
+            down.remove(node);
         }
     }
 
@@ -79,29 +83,32 @@ public final class NodeConnections implements AutoCloseable {
                 && (replica.getPort() == 0 || known.isAt(replica.getHost(), replica.getPort()))) {
             return;
         }
-        Dialed old =
-                links.put(
-                        node,
-                        new Dialed(
+        var next =
+                new Dialed(
+                        replica.getName(),
+                        replica.getHost(),
+                        replica.getPort(),
+                        new NodeLink(
+                                node,
                                 replica.getName(),
-                                replica.getHost(),
-                                replica.getPort(),
-                                new NodeLink(
-                                        node,
-                                        replica.getName(),
-                                        () ->
-                                                dialer.connect(
-                                                        replica.getName(),
-                                                        replica.getHost(),
-                                                        replica.getPort()),
-                                        config,
-                                        relay::onDelivered)));
-        if (old != null) {
+                                () ->
+                                        dialer.connect(
+                                                replica.getName(),
+                                                replica.getHost(),
+                                                replica.getPort()),
+                                config,
+                                relay::onDelivered));
+        if (known == null
+                ? links.putIfAbsent(node, next) != null
+                : !links.replace(node, known, next)) {
+            next.link.close(); // Another layout was first, and its link may be in use.
+            learnAddress(node, replica);
+        } else if (known != null) {
             LOG.info(
                     "{} moved to {}",
                     name(node),
                     Endpoints.of(replica.getHost(), replica.getPort()));
-            old.link.close();
+            known.link.close();
         }
     }
 
@@ -220,6 +227,14 @@ public final class NodeConnections implements AutoCloseable {
 
     String degraded() {
         return describe(degraded);
+    }
+
+    String away() {
+        return describe(
+                links.keySet().stream()
+                        .filter(node -> down.contains(node) || isSilent(node))
+                        .sorted()
+                        .toList());
     }
 
     /** See {@link NodeId#label}. */

@@ -276,6 +276,8 @@ final class BlockDeviceTest {
 
     @Test
     void tenSectorsOfTwoMillionTakeNextToNoSpace() {
+        String index = "keelfs_buffer_used_bytes{pool=\"index\"";
+        double memoryBefore = StoreDamage.metric(cluster, "node1", index);
         long before = StoreDamage.logBytes(cluster.data("node1"));
         a.devices().create("thin", (1L << 21) * SECTOR, true);
         try (Attachment held = a.devices().attach("thin", false)) {
@@ -291,6 +293,8 @@ final class BlockDeviceTest {
         }
         long taken = StoreDamage.logBytes(cluster.data("node1")) - before;
         assertTrue(taken < 1 << 20, taken + " bytes");
+        double memory = StoreDamage.metric(cluster, "node1", index);
+        assertTrue(memory > 0 && memory - memoryBefore < 128 << 10, memoryBefore + " -> " + memory);
     }
 
     @Test
