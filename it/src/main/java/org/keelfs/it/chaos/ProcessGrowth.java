@@ -2,10 +2,16 @@ package org.keelfs.it.chaos;
 
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.EnumMap;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.ToLongFunction;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.keelfs.it.cluster.Shell;
 
 /**
@@ -19,13 +25,20 @@ final class ProcessGrowth {
     /** RocksDB's max_open_files on a metadata server. A node allows fewer. */
     static final int TABLE_FILES_MAX = 512;
 
+    /** A class with less growth is not named. */
+    private static final int CLASS_BYTES_MIN = 16 << 10;
+
+    private static final int CLASSES_MAX = 8;
+    private static final Pattern HISTOGRAM_ROW =
+            Pattern.compile("(?m)^ *\\d+: +\\d+ +(\\d+) +(\\S+)");
+
     /** The measured resources. */
     enum Resource {
         /** The histogram follows a full collection. In its own session, jcmd does not starve. */
         LIVE_HEAP(
                 "MiB of live heap",
                 8,
-                "setsid -w \"$JAVA_HOME/bin/jcmd\" -J-XX:TieredStopAtLevel=1 $pid GC.class_histogram | awk '/^Total/ { print int($3 / 2^20) }'"),
+                "setsid -w \"$JAVA_HOME/bin/jcmd\" -J-XX:TieredStopAtLevel=1 $pid GC.class_histogram"),
         /** Without mapped files, which the kernel can take back. */
         MEMORY("MiB of memory", 64, "awk '/^RssAnon/ { print int($2 / 1024) }' /proc/$pid/status"),
         THREADS("threads", 8, "ls /proc/$pid/task | wc -l"),
@@ -61,6 +74,9 @@ final class ProcessGrowth {
 
     private final Map<Life, Map<Resource, List<Long>>> samples = new LinkedHashMap<>();
 
+    /** Live bytes by class, for each sample. */
+    private final Map<Life, List<Map<String, Long>>> histograms = new HashMap<>();
+
     /** Measures a JVM that runs. */
     void measure(String name, long pid) {
         var variables =
@@ -69,8 +85,70 @@ final class ProcessGrowth {
             String value =
                     Shell.bash(Path.of("/"), variables, resource.script, ChaosCluster.STEP_TIMEOUT)
                             .orThrow();
-            add(name, pid, resource, Long.parseLong(value.strip()));
+            add(
+                    name,
+                    pid,
+                    resource,
+                    resource == Resource.LIVE_HEAP
+                            ? addHistogram(name, pid, value) >> 20
+                            : Long.parseLong(value.strip()));
         }
+    }
+
+    /** Takes the output of jcmd's GC.class_histogram. Returns the sum of its bytes. */
+    long addHistogram(String name, long pid, String histogram) {
+        Map<String, Long> bytes =
+                HISTOGRAM_ROW
+                        .matcher(histogram)
+                        .results()
+                        .collect(
+                                Collectors.toMap(
+                                        row -> row.group(2),
+                                        row -> Long.parseLong(row.group(1)),
+                                        Long::sum));
+        if (bytes.isEmpty()) {
+            throw new AssertionError("no histogram of " + name + ": " + histogram);
+        }
+        long sum = bytes.values().stream().mapToLong(Long::longValue).sum();
+        bytes.values().removeIf(each -> each < CLASS_BYTES_MIN);
+        histograms
+                .computeIfAbsent(new Life(name, pid), _ -> new ArrayList<>())
+                .add(new HashMap<>(bytes));
+        return sum;
+    }
+
+    /**
+     * The classes that have grown most from the second third to the last. A slow leak shows here
+     * first.
+     */
+    private String growingClasses(Life life) {
+        List<Map<String, Long>> all = histograms.getOrDefault(life, List.of());
+        Map<String, List<Long>> byClass = new TreeMap<>();
+        all.stream()
+                .flatMap(each -> each.keySet().stream())
+                .distinct()
+                .forEach(
+                        type ->
+                                byClass.put(
+                                        type,
+                                        all.stream()
+                                                .map(each -> each.getOrDefault(type, 0L))
+                                                .toList()));
+        ToLongFunction<Map.Entry<String, List<Long>>> growth =
+                each -> median(each.getValue(), 2) - median(each.getValue(), 1);
+        return byClass.entrySet().stream()
+                .filter(each -> growth.applyAsLong(each) >= CLASS_BYTES_MIN)
+                .sorted(Comparator.comparingLong(growth).reversed())
+                .limit(CLASSES_MAX)
+                .map(
+                        each ->
+                                "    %d, %d, %d KiB of %s\n"
+                                        .formatted(
+                                                median(each.getValue(), 0) >> 10,
+                                                median(each.getValue(), 1) >> 10,
+                                                median(each.getValue(), 2) >> 10,
+                                                each.getKey()))
+                .collect(Collectors.joining());
     }
 
     void add(String name, long pid, Resource resource, long value) {
@@ -114,6 +192,7 @@ final class ProcessGrowth {
                             });
                     if (!figures.isEmpty()) {
                         text.append("  %s: %s\n".formatted(life.name, String.join("; ", figures)));
+                        text.append(growingClasses(life));
                     }
                 });
         if (!growing.isEmpty()) {

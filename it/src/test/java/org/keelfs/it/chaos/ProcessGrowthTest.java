@@ -46,4 +46,21 @@ final class ProcessGrowthTest {
     void aShortLifeIsNotJudged() {
         assertTrue(check(10, 50, 90).startsWith("No process has lived long enough"));
     }
+
+    @Test
+    void aSlowLeakIsNamedByItsClass() {
+        var slow = new ProcessGrowth();
+        for (int i = 1; i <= ProcessGrowth.SAMPLES_MIN; i++) {
+            long bytes =
+                    slow.addHistogram(
+                            "mount1",
+                            1,
+                            "1:\n   1:   9   900000  [B (java.base@25)\n   2:   5   %d  org.Leak\n"
+                                    .formatted(i * 20_480));
+            slow.add("mount1", 1, ProcessGrowth.Resource.LIVE_HEAP, bytes >> 20);
+        }
+        assertTrue(
+                slow.check().endsWith("live heap\n    40, 100, 160 KiB of org.Leak\n"),
+                slow::check);
+    }
 }
