@@ -349,7 +349,9 @@ final class DashboardTest {
         try (Background _ = cluster.inBackground(work.formatted(cluster.mount(2)), SHELL)) {
             browser.await("#read", "MiB/s");
             browser.await("#fsync-latency", "p99");
-            screenshotOfPage("dashboard");
+            browser.resize(1280, 800, false);
+            screenshot("dashboard");
+            browser.resize(1280, 1000, false);
         }
         assertTrue(cluster.log("metadata1").contains("ALERT: " + node + " "));
     }
