@@ -349,7 +349,7 @@ final class DashboardTest {
         try (Background _ = cluster.inBackground(work.formatted(cluster.mount(2)), SHELL)) {
             browser.await("#read", "MiB/s");
             browser.await("#fsync-latency", "p99");
-            browser.resize(1280, 800, false);
+            browser.resize(1280, 720, false);
             screenshot("dashboard");
             browser.resize(1280, 1000, false);
         }
