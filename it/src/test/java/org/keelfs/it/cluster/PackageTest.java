@@ -243,7 +243,11 @@ final class PackageTest {
             older=$(keelfs --version)
             mkdir /disk1 /disk2 /disk3 /data
             keelfs cluster create --name prod --host 127.0.0.1 --node /disk1 --node /disk2 --node /disk3
-            keelfs status --wait-nodes 3 --timeout 60
+            # Parity needs three hosts.
+            sed -i /^hostname:/d /etc/keelfs/node?.yaml
+            for i in 1 2 3; do echo "hostname: host$i" >>/etc/keelfs/node$i.yaml; done
+            systemctl restart keelfs-node@{1,2,3}
+            keelfs status --wait-nodes 3 --heard --timeout 60
             mount -t keelfs main /data
             systemctl start keelfs-mount@srv
             chmod 777 /data
@@ -297,16 +301,14 @@ final class PackageTest {
             systemctl stop nbd
             cp /model /srv/late1
             systemctl restart keelfs-mount@srv
-            systemctl stop keelfs-nfs
             cp /model /data/late2
-            umount /data
+            systemctl stop data.mount
             mount -t keelfs main /data
             await nfs_has late1 /model
             cmp /model /srv/late2
             if keelfs status | grep 'not upgraded'; then exit 1; fi
             keelfs fsck --deep
-            systemctl stop keelfs-nfs keelfs-mount@srv
-            umount /data
+            systemctl stop data.mount keelfs-mount@srv
             systemctl stop keelfs-metadata
             keelfs metadata restore /older.backup ${earlier:+--unencrypted}
             systemctl start keelfs-metadata
