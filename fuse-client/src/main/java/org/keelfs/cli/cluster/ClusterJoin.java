@@ -39,7 +39,7 @@ import picocli.CommandLine.Parameters;
         name = "join",
         description = {
             "Makes this host a part of a cluster: with storage nodes, as a client, with a metadata server, or several of these.",
-            "On a host that has joined before, renews the certificates that have expired.",
+            "On a host that has joined before, adds the new disks, and renews the certificates that have expired.",
             "`keelfs cluster invite` prints the token. It works once."
         })
 final class ClusterJoin implements Callable<Integer> {
@@ -101,6 +101,7 @@ final class ClusterJoin implements Callable<Integer> {
             join(files, invitation, processes);
             return ExitCode.OK;
         }
+        NewServer.requireNotRevoked(files, invitation);
         try (Services services = options.services()) {
             join(files, invitation, processes);
             services.start(files.servers());
@@ -177,7 +178,7 @@ final class ClusterJoin implements Callable<Integer> {
                         : null;
         if (fresh.isEmpty() && !newClient && newServer == null && expired.isEmpty()) {
             System.err.println("this host has joined already");
-            if (client) {
+            if (client && !metadata) {
                 System.err.printf(
                         "if its certificate was revoked, remove %s and join again%n",
                         files.paths().client());
@@ -253,6 +254,7 @@ final class ClusterJoin implements Callable<Integer> {
                     admitted.ownAddress(),
                     options.rack,
                     admitted.leader());
+            System.err.printf("the node of %s is %s%n", disks.get(i), name);
         }
     }
 

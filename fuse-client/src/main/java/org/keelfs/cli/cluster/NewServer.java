@@ -6,6 +6,7 @@ import java.net.BindException;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.security.cert.X509Certificate;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -22,11 +23,18 @@ import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.session.AdminConfig;
 import org.keelfs.cli.session.AdminConnection;
 import org.keelfs.config.ConfigFile;
+import org.keelfs.config.TlsFiles;
 import org.keelfs.crypto.OneTimeSecret;
+import org.keelfs.join.JoinToken;
+import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcException;
+import org.keelfs.rpc.RpcTransport;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.pki.KeyRequest;
 import org.keelfs.security.pki.PemFile;
+import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
+import org.keelfs.wire.proto.MetadataProto.FindLeaderRequest;
 import org.keelfs.wire.proto.MetadataProto.JoinReply;
 import org.keelfs.wire.proto.MetadataProto.JoinRequest;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
@@ -42,6 +50,8 @@ final class NewServer {
 
     /** Enough for a start and a snapshot of some GB. */
     private static final long MEMBER_SECONDS = 120;
+
+    private static final long ASK_MS = 5_000;
 
     private final ConfigFiles files;
     private final @Nullable String host;
@@ -183,6 +193,48 @@ final class NewServer {
                 throw e;
             }
             return List.of();
+        }
+    }
+
+    /**
+     * Refuses to start a server of this host that the inviting cluster has revoked. After a
+     * restore, two such servers would form a majority of the old group. So only the servers of the
+     * token are asked.
+     */
+    static void requireNotRevoked(ConfigFiles files, JoinToken token)
+            throws IOException, InterruptedException {
+        Path config = files.paths().config(CONFIG);
+        if (Files.notExists(config) || !files.expired(List.of(CONFIG)).isEmpty()) {
+            return;
+        }
+        var identity =
+                TlsFiles.load(
+                        files.paths().pki().resolve("ca.crt"),
+                        Path.of(ConfigFiles.setting(config, "cert")),
+                        Path.of(ConfigFiles.setting(config, "key")),
+                        Role.METADATA);
+        try (var transport = new RpcTransport(identity, RpcConfig.DEFAULT)) {
+            for (InetSocketAddress joinPort : token.servers()) {
+                try (var server =
+                        transport.connect(
+                                joinPort.getHostString(),
+                                joinPort.getPort() - 1,
+                                Role.METADATA,
+                                1)) {
+                    var _ =
+                            server.callAndWait(
+                                    Rpcs.FIND_LEADER,
+                                    FindLeaderRequest.getDefaultInstance(),
+                                    ASK_MS);
+                } catch (RpcException e) {
+                    if (String.valueOf(e.getMessage()).contains("is revoked")) {
+                        throw new CliException(
+                                ExitCode.REFUSED,
+                                "%s of this host is revoked, and must not run again: stop it, remove %s, and repeat this command"
+                                        .formatted(ConfigFiles.setting(config, "name"), config));
+                    }
+                }
+            }
         }
     }
 }

@@ -108,6 +108,29 @@ final class SetUpAgainTest {
         assertEquals(1, nodes.lines().filter(line -> line.contains("host2-node")).count());
     }
 
+    @Test
+    void aServerThatARestoreHasRevokedJoinsOnlyAsANewOne() throws Exception {
+        Process first = create();
+        Process second = join(invite("--metadata"), "--metadata");
+        hosts.await("the member", () -> hosts.errors(2).contains("metadata2 is a member"));
+        String backup = directory.resolve("backup").toString();
+        hosts.run(1, "metadata", "backup", backup).orThrow();
+        hosts.stop(second);
+        hosts.stop(first);
+        hosts.run(1, "metadata", "restore", backup, "--accept").orThrow();
+        hosts.start(1, "cluster", "run");
+        hosts.await("the restored server", () -> hosts.run(1, "metadata", "list").exitCode() == 0);
+        String token = invite("--metadata");
+        var refused = hosts.run(2, "cluster", "join", token, "--metadata", "--foreground");
+        Path config = hosts.home(2).resolve("conf/metadata1.yaml");
+        assertTrue(
+                refused.exitCode() == REFUSED && refused.errors().contains("remove " + config),
+                refused::toString);
+        Files.delete(config);
+        join(token, "--metadata");
+        hosts.await("the new member", () -> hosts.errors(2).contains("metadata3 is a member"));
+    }
+
     /** Gives a process a later certificate of its name that has ended. */
     private void expire(int host, String process) throws IOException {
         Path cert = setting(host, process, "cert");
