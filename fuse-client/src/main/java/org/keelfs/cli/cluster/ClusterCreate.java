@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Plural;
 import org.keelfs.cli.admin.MetadataBackupKey;
 import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.InstallPaths;
@@ -25,6 +26,7 @@ import org.keelfs.security.pki.KeyRequest;
 import org.keelfs.security.pki.PemFile;
 import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
+import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -126,6 +128,7 @@ final class ClusterCreate implements Callable<Integer> {
             MetadataBackupKey.setIfNew(paths, server.awaitStatus(START_MS, services::check));
             VolumeCommand.makeMain(server, replicas, paths.password());
             System.err.printf("the cluster %s is up, with the volume main%n", name);
+            explainReplicas(server);
             ClusterInvite.print(server, admin, paths, invitations, false);
             try {
                 var _ =
@@ -136,6 +139,27 @@ final class ClusterCreate implements Callable<Integer> {
                 System.err.println(e.getMessage());
             }
             ClusterInvite.print(server, admin, paths, clients, true);
+        }
+    }
+
+    private void explainReplicas(AdminConnection server) throws InterruptedException {
+        int present =
+                server.volume(
+                                VolumeRequest.newBuilder()
+                                        .setInfo(ClientSettings.MAIN_VOLUME)
+                                        .build())
+                        .getVolumes(0)
+                        .getReplicas();
+        if (present != replicas) {
+            System.err.printf(
+                    "main keeps its %s: keelfs volume set changes that%n",
+                    Plural.of(present, "replica"));
+        }
+        if (present > 1
+                && present > Math.max(options.disks.size(), server.status().getNodesCount())) {
+            System.err.printf(
+                    "main takes data when %d storage nodes have joined; to begin with one: keelfs volume set main --replicas 1%n",
+                    present);
         }
     }
 

@@ -77,7 +77,11 @@ public final class SystemdServices implements Services {
             if (isFailed(each.getValue())) {
                 throw new CliException(
                         ExitCode.FAILURE,
-                        each.getKey().name() + " has ended: journalctl -u " + each.getValue());
+                        "%s has ended: see journalctl -u %s. If it was removed from the cluster, disable that unit and remove %s"
+                                .formatted(
+                                        each.getKey().name(),
+                                        each.getValue(),
+                                        each.getKey().config()));
             }
         }
     }

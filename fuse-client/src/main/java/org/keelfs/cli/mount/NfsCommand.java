@@ -82,6 +82,12 @@ public final class NfsCommand {
                             recoveryDir == null ? before.recoveryDir() : checked(recoveryDir))
                     .apply();
             warnOfNesting(exports);
+            System.err.printf(
+                    "clients use: mount -t nfs THIS-HOST:%s DIR; their first writes may wait a minute (grace period)%n",
+                    real);
+            System.err.printf(
+                    "%s should be mounted with -o sync_namespace, or a crash of this host can lose new names%n",
+                    mount);
             if (before.exports().stream()
                     .anyMatch(each -> each.mount().equals(mount) && !each.hasStableHandles())) {
                 System.err.println(

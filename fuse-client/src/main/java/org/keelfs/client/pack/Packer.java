@@ -182,7 +182,7 @@ public final class Packer implements AutoCloseable {
         return parts.io().degradedNodes();
     }
 
-    /** {@link FragmentIo#awayNodes}. */
+    /** The nodes of the used chunks that are down or do not answer, as text. Empty: none. */
     public String awayNodes() {
         return parts.io().awayNodes();
     }

@@ -382,7 +382,7 @@ public final class NodeAdminService {
             String hint =
                     name.matches("[0-9]+")
                             ? "; for the node with this number say --id " + name
-                            : "";
+                            : "; see keelfs node list";
             throw new FsException(Errno.ENOENT, "there is no node named " + name + hint);
         }
         return stores;
