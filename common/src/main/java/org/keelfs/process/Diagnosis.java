@@ -13,6 +13,7 @@ import java.util.TreeMap;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipOutputStream;
 import org.keelfs.base.Plural;
+import org.keelfs.base.Release;
 
 /** Packs the state of this process for a bug report. Stateless. */
 public final class Diagnosis {

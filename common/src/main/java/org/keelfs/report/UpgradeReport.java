@@ -3,7 +3,7 @@ package org.keelfs.report;
 import java.util.ArrayList;
 import java.util.List;
 import org.keelfs.base.Printable;
-import org.keelfs.process.Release;
+import org.keelfs.base.Release;
 import org.keelfs.wire.proto.MetadataProto.MemberStatus;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;

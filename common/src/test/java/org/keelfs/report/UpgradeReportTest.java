@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.List;
 import org.junit.jupiter.api.Test;
-import org.keelfs.process.Release;
+import org.keelfs.base.Release;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 
 /** Which processes the status calls old. */

@@ -1,4 +1,4 @@
-package org.keelfs.process;
+package org.keelfs.base;
 
 import java.lang.module.ModuleDescriptor;
 
