@@ -101,7 +101,7 @@ final class ClusterJoin implements Callable<Integer> {
             join(files, invitation, processes);
             return ExitCode.OK;
         }
-        NewServer.requireNotRevoked(files, invitation);
+        NewServer.requireAccepted(files, invitation);
         try (Services services = options.services()) {
             join(files, invitation, processes);
             services.start(files.servers());

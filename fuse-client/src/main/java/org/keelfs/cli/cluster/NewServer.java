@@ -8,6 +8,7 @@ import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.cert.X509Certificate;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -197,14 +198,19 @@ final class NewServer {
     }
 
     /**
-     * Refuses to start a server of this host that the inviting cluster has revoked. After a
-     * restore, two such servers would form a majority of the old group. So only the servers of the
-     * token are asked.
+     * Refuses to start a server of this host unless the inviting cluster has it as a member, or
+     * accepts its certificate. After a restore, two revoked servers would form a majority of the
+     * old group. So only the servers of the token are asked.
      */
-    static void requireNotRevoked(ConfigFiles files, JoinToken token)
+    static void requireAccepted(ConfigFiles files, JoinToken token)
             throws IOException, InterruptedException {
         Path config = files.paths().config(CONFIG);
         if (Files.notExists(config) || !files.expired(List.of(CONFIG)).isEmpty()) {
+            return;
+        }
+        String name = ConfigFiles.setting(config, "name");
+        List<MetadataMember> members = new JoinClient(token).members();
+        if (members.stream().anyMatch(each -> each.getName().equals(name))) {
             return;
         }
         var identity =
@@ -213,28 +219,25 @@ final class NewServer {
                         Path.of(ConfigFiles.setting(config, "cert")),
                         Path.of(ConfigFiles.setting(config, "key")),
                         Role.METADATA);
+        var failures = new ArrayList<String>();
         try (var transport = new RpcTransport(identity, RpcConfig.DEFAULT)) {
-            for (InetSocketAddress joinPort : token.servers()) {
+            for (MetadataMember member : members) {
                 try (var server =
-                        transport.connect(
-                                joinPort.getHostString(),
-                                joinPort.getPort() - 1,
-                                Role.METADATA,
-                                1)) {
+                        transport.connect(member.getHost(), member.getPort(), Role.METADATA, 1)) {
                     var _ =
                             server.callAndWait(
                                     Rpcs.FIND_LEADER,
                                     FindLeaderRequest.getDefaultInstance(),
                                     ASK_MS);
+                    return;
                 } catch (RpcException e) {
-                    if (String.valueOf(e.getMessage()).contains("is revoked")) {
-                        throw new CliException(
-                                ExitCode.REFUSED,
-                                "%s of this host is revoked, and must not run again: stop it, remove %s, and repeat this command"
-                                        .formatted(ConfigFiles.setting(config, "name"), config));
-                    }
+                    failures.add(String.valueOf(e.getMessage()));
                 }
             }
         }
+        throw new CliException(
+                ExitCode.REFUSED,
+                "%s of this host is no member, and cannot connect (%s). If it is revoked, it must not run again: stop it, remove %s, and repeat this command"
+                        .formatted(name, String.join("; ", failures), config));
     }
 }

@@ -6,8 +6,10 @@ import java.net.InetSocketAddress;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
@@ -84,6 +86,35 @@ public final class JoinClient {
             }
             Poll.pause(Duration.ofMillis(PAUSE_MS));
         }
+    }
+
+    /**
+     * The metadata servers, as the first server of the token that answers knows them. Needs no
+     * leader, and does not use the token up.
+     *
+     * @throws CliException when no server answers
+     */
+    public List<MetadataMember> members() {
+        var outcomes = new ArrayList<String>();
+        for (InetSocketAddress server : servers) {
+            String name = Endpoints.of(server.getHostString(), server.getPort());
+            try (var connection = JoinConnection.connect(server, token, TIMEOUT_MS)) {
+                connection.send(JoinRequest.getDefaultInstance());
+                FindLeaderReply view = connection.receive(JoinReply.parser()).getGroup();
+                if (view.getMembersCount() == 1) {
+                    // A single server may listen on all addresses.
+                    return List.of(
+                            view.getMembers(0).toBuilder().setHost(server.getHostString()).build());
+                }
+                if (view.getMembersCount() > 1) {
+                    return view.getMembersList();
+                }
+                outcomes.add(name + " is no member");
+            } catch (IOException e) {
+                outcomes.add(name + " does not answer: " + e.getMessage());
+            }
+        }
+        throw new CliException(ExitCode.UNREACHABLE, String.join("; ", outcomes));
     }
 
     /** Asks each server once. Null: no server leads, and {@code outcomes} has the reasons. */

@@ -118,7 +118,7 @@ final class SetUpAgainTest {
         hosts.stop(second);
         hosts.stop(first);
         hosts.run(1, "metadata", "restore", backup, "--accept").orThrow();
-        hosts.start(1, "cluster", "run");
+        Process restored = hosts.start(1, "cluster", "run");
         hosts.await("the restored server", () -> hosts.run(1, "metadata", "list").exitCode() == 0);
         String token = invite("--metadata");
         var refused = hosts.run(2, "cluster", "join", token, "--metadata", "--foreground");
@@ -126,6 +126,13 @@ final class SetUpAgainTest {
         assertTrue(
                 refused.exitCode() == REFUSED && refused.errors().contains("remove " + config),
                 refused::toString);
+        hosts.stop(restored);
+        var unasked = hosts.run(2, "cluster", "join", token, "--metadata", "--foreground");
+        assertTrue(
+                unasked.exitCode() != 0 && unasked.errors().contains("does not answer"),
+                unasked::toString);
+        hosts.start(1, "cluster", "run");
+        hosts.await("the restarted server", () -> hosts.run(1, "metadata", "list").exitCode() == 0);
         Files.delete(config);
         join(token, "--metadata");
         hosts.await("the new member", () -> hosts.errors(2).contains("metadata3 is a member"));

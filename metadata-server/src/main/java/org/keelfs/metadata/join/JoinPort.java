@@ -76,7 +76,8 @@ public final class JoinPort implements AutoCloseable {
         FindLeaderReply view = group.get();
         JoinHandlers leading = view.getIncarnation() == 0 ? null : service.get();
         var reply = JoinReply.newBuilder();
-        if (leading == null) {
+        // An empty request asks only for the group.
+        if (leading == null || request.getSerializedSize() == 0) {
             reply.setRetry(true);
         } else {
             reply.mergeFrom(
