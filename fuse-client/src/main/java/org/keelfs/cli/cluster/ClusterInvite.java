@@ -104,7 +104,13 @@ final class ClusterInvite implements Callable<Integer> {
         InstallPaths paths = InstallPaths.of(dir);
         var admin = ConfigFile.load(paths.admin(), AdminConfig.class);
         try (var server = new AdminConnection(admin)) {
-            System.out.println(invite(server, admin, paths));
+            String command = invite(server, admin, paths);
+            System.err.printf(
+                    "On the host that joins, run this with%s%s%s:%n",
+                    metadata ? " --metadata" : "",
+                    client ? " --client" : "",
+                    admitsNodes() ? " --node DIR" : "");
+            System.out.println(command);
         }
         return ExitCode.OK;
     }
@@ -135,6 +141,10 @@ final class ClusterInvite implements Callable<Integer> {
         }
     }
 
+    private boolean admitsNodes() {
+        return node || !(client || metadata);
+    }
+
     private String invite(AdminConnection server, AdminConfig admin, InstallPaths paths)
             throws IOException, InterruptedException {
         var secret = OneTimeSecret.random();
@@ -142,7 +152,7 @@ final class ClusterInvite implements Callable<Integer> {
                 InviteRequest.newBuilder()
                         .setProof(ByteString.copyFrom(secret.proof()))
                         .setMinutes(minutes)
-                        .setNodes(node || !(client || metadata))
+                        .setNodes(admitsNodes())
                         .setMetadata(metadata)
                         .setBackupKeyProof(backupKeyProof(paths));
         RightsValue limits = rights.value();
