@@ -17,17 +17,21 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.Parameter;
+import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.keelfs.backup.BackupFile;
 import org.keelfs.buffer.BufferPool;
 import org.keelfs.cli.session.AdminConfig;
 import org.keelfs.client.mount.MountConfig;
 import org.keelfs.config.ConfigFile;
+import org.keelfs.crypto.BackupKey;
 import org.keelfs.crypto.Keyring;
 import org.keelfs.crypto.MasterKey;
 import org.keelfs.crypto.SectorCipher;
@@ -63,25 +67,33 @@ import org.keelfs.security.tls.Role;
 import org.keelfs.tables.StoredTables;
 
 /**
- * Opens the stores of release 0.1.0 in this process. {@code scripts/kept-stores} has made them, and
+ * Opens the stores of each release in this process. {@code scripts/kept-stores} has made them, and
  * names their content. {@link ReleaseScriptsTest} starts a whole cluster on them.
  */
 @DisabledIfSystemProperty(named = "keelfs.without.xz-utils", matches = "true")
+@ParameterizedClass
+@MethodSource("archives")
 final class KeptStoresTest {
-    static final Path ARCHIVE =
-            Path.of(
-                            System.getProperty("keelfs.root", "."),
-                            "it/src/test/resources/stores/0.1.0.tar.xz")
-                    .toAbsolutePath();
-
     private static final int ALL = 1_000;
     private static final long MEMORY_BYTES = 8 << 20;
 
-    @TempDir static Path kept;
+    @Parameter Path archive;
+    @TempDir Path kept;
 
-    @BeforeAll
-    static void unpack() {
-        Shell.run(kept, Map.of(), List.of("tar", "-xJf", ARCHIVE.toString()), Duration.ofMinutes(1))
+    /** One archive for each release. */
+    static List<Path> archives() throws IOException {
+        try (var all =
+                Files.list(
+                        Path.of(
+                                System.getProperty("keelfs.root", "."),
+                                "it/src/test/resources/stores"))) {
+            return all.map(Path::toAbsolutePath).sorted().toList();
+        }
+    }
+
+    @BeforeEach
+    void unpack() {
+        Shell.run(kept, Map.of(), List.of("tar", "-xJf", archive.toString()), Duration.ofMinutes(1))
                 .orThrow();
     }
 
@@ -95,8 +107,14 @@ final class KeptStoresTest {
 
     @Test
     void theBackupHasAllRows(@TempDir Path unpacked) throws IOException {
+        // Release 0.1.0 has no backup key.
+        Path keyFile = kept.resolve("secret/backup.key");
+        BackupKey key =
+                Files.exists(keyFile)
+                        ? new BackupKey(bytes(Files.readString(keyFile).strip()))
+                        : null;
         BackupFile.verify(kept.resolve("backup.zip"));
-        BackupFile.unpack(kept.resolve("backup.zip"), null, unpacked);
+        BackupFile.unpack(kept.resolve("backup.zip"), key, unpacked);
         assertRows(unpacked.resolve(BackupFile.STORE));
     }
 
@@ -214,7 +232,7 @@ final class KeptStoresTest {
                 Role.NODE, authority.holderOf(requireNonNull(authority.issued("node1"))).role());
     }
 
-    private static <T extends Record> T settings(String process, Class<T> type) {
+    private <T extends Record> T settings(String process, Class<T> type) {
         return ConfigFile.load(kept.resolve("conf").resolve(process + ".yaml"), type, Map.of());
     }
 

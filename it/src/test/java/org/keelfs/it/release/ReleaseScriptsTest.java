@@ -19,6 +19,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.Shell;
@@ -58,10 +60,10 @@ final class ReleaseScriptsTest {
         assertEquals("", Shell.bash(directory, Map.of(), search.formatted(scratch), RUN).output());
     }
 
-    @Test
-    void aClusterStartsOnTheKeptStoresAndOnTheirBackup() {
-        cluster.script("kept-stores", List.of("check", KeptStoresTest.ARCHIVE.toString()), RUN)
-                .orThrow();
+    @ParameterizedTest
+    @MethodSource("org.keelfs.it.release.KeptStoresTest#archives")
+    void aClusterStartsOnTheKeptStoresAndOnTheirBackup(Path archive) {
+        cluster.script("kept-stores", List.of("check", archive.toString()), RUN).orThrow();
     }
 
     @Test
