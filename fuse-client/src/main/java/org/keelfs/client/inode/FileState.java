@@ -162,7 +162,7 @@ public final class FileState implements AutoCloseable {
      * lock may wait for the server, which answers only the next session. {@link #settle} does the
      * rest.
      */
-    public void lose() {
+    public synchronized void lose() {
         OwnedFile file = owned;
         owned = null;
         granted.set(null);
@@ -297,9 +297,11 @@ public final class FileState implements AutoCloseable {
                 : file.overlay(known, atime, unreportedSectors, mayHaveDirtyPages());
     }
 
-    boolean isIdle() {
+    /** Atomic against {@link #lose}: a state must stay until its loss has become an error. */
+    synchronized boolean isIdle() {
         return !handles.isOpen()
                 && owned == null
+                && lost == null
                 && granted.get() == null
                 && !handles.isPinned()
                 && !handles.isUnpinning()

@@ -149,4 +149,15 @@ public final class FileStates {
     public Collection<FileState> all() {
         return List.copyOf(states.values());
     }
+
+    /** Removes the idle states of files that have lost their lease. Never waits. */
+    public void sweep() {
+        for (FileState state : states.values()) {
+            if (state.ownedOrNull() == null
+                    && !state.handles.isOpen()
+                    && tryLocked(state.inode) instanceof FileState locked) {
+                locked.close();
+            }
+        }
+    }
 }

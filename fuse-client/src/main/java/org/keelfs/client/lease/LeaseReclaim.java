@@ -21,6 +21,7 @@ import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesRequest;
 import org.keelfs.wire.proto.MetadataProto.ReclaimedLease;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /**
  * Reclaims the mount's leases from a restarted server, while all other mounts wait. Only a refusal
@@ -113,10 +114,12 @@ final class LeaseReclaim {
             if (reply.getGenerations(i) != 0) {
                 onGranted(lease.inode, lease.entry, reply.getGenerations(i));
             } else {
-                LOG.warn(
-                        "{}: the restarted server refuses to grant {} again",
-                        lease.inode,
-                        lease.mode);
+                // Nothing is lost with a lease in a deleted snapshot.
+                LOG.atLevel(lease.inode.isInSnapshot() ? Level.DEBUG : Level.WARN)
+                        .log(
+                                "{}: the restarted server refuses to grant {} again",
+                                lease.inode,
+                                lease.mode);
                 onRefused(lease.inode, lease.entry);
             }
         }

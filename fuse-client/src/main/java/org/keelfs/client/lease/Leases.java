@@ -438,4 +438,20 @@ public final class Leases {
             }
         }
     }
+
+    /**
+     * Removes the entries of leases that were lost, refused or never granted. No recall comes for
+     * them.
+     */
+    public void sweep() {
+        entries.all()
+                .forEach(
+                        (inode, entry) -> {
+                            if (entry.holder.mode() == LeaseMode.NONE) {
+                                try (LeaseEntry _ = entry.lock()) {
+                                    entries.maybeForget(inode, entry);
+                                }
+                            }
+                        });
+    }
 }

@@ -254,6 +254,15 @@ public final class LockedInodes {
         synchronized (s) {
             s.waiters.remove(waiter.number);
         }
+        forgetIfIdle(s);
+    }
+
+    /** Removes the inodes whose delegation has ended with a server or a session. Never waits. */
+    public void sweep() {
+        inodes.values().forEach(this::forgetIfIdle);
+    }
+
+    private void forgetIfIdle(LockedInode s) {
         if (s.requestLock.tryLock()) {
             unlock(s);
         }

@@ -341,6 +341,9 @@ public final class ClientStack implements AutoCloseable {
         var _ =
                 timer.scheduleWithFixedDelay(
                         () -> blocking.execute(vfs::sendSettled), 1, 1, TimeUnit.SECONDS);
+        var _ =
+                timer.scheduleWithFixedDelay(
+                        () -> blocking.execute(this::sweep), 1, 1, TimeUnit.MINUTES);
         blocking.execute(
                 () -> {
                     while (!blocking.isShutdown()) {
@@ -352,6 +355,11 @@ public final class ClientStack implements AutoCloseable {
                         }
                     }
                 });
+    }
+
+    private void sweep() {
+        vfs.sweep();
+        locks.events().sweep();
     }
 
     /** Asks the server which mounts block this one. Null: the server does not answer. */

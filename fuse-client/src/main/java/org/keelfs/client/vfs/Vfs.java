@@ -246,6 +246,12 @@ public final class Vfs implements FileSystem {
         }
     }
 
+    /** Frees what lost leases have left behind. Called about every minute. */
+    public void sweep() {
+        leases.sweep();
+        states.sweep();
+    }
+
     public DirectoryPrefetcher prefetcher() {
         return ahead;
     }

@@ -44,6 +44,18 @@ final class FileStatesTest {
             state.owned().onWrite(4_096, 1, false);
         }
         states.ifPresent(FILE).lose();
+        states.sweep();
         assertEquals(Optional.of(Errno.EIO), toldNow());
+    }
+
+    @Test
+    void aSweepRemovesTheStateOfALostLease() {
+        try (FileState state = states.locked(FILE)) {
+            state.ownMade(EMPTY);
+        }
+        states.sweep();
+        states.ifPresent(FILE).lose();
+        states.sweep();
+        assertNull(states.ifPresent(FILE));
     }
 }

@@ -256,4 +256,20 @@ class LeaseReclaimTest {
         assertFalse(leases.holds(REFUSED, LeaseMode.READ));
         assertTrue(leases.holds(new InodeId(8), LeaseMode.WRITE));
     }
+
+    /** Each failover refuses the leases in all snapshots that were deleted before it. */
+    @Test
+    void aRefusedLeaseLeavesNoEntryAfterItsLastUse() {
+        leases.onGrant(grant(REFUSED.value(), 1), () -> {});
+        leases.onGrant(grant(8, 2), () -> {});
+        try (LeaseUse _ = leases.use(REFUSED, () -> LeaseMode.READ, () -> false, _ -> {})) {
+            server.restart(Integer.MAX_VALUE);
+            await().until(() -> server.reclaimed == server.incarnation.get());
+            leases.sweep();
+            assertTrue(leases.isInUse(REFUSED));
+        }
+        assertEquals(Set.of(REFUSED, new InodeId(8)), leases.entries.all().keySet());
+        leases.sweep();
+        assertEquals(Set.of(new InodeId(8)), leases.entries.all().keySet());
+    }
 }

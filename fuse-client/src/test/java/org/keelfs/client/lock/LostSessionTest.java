@@ -2,6 +2,8 @@ package org.keelfs.client.lock;
 
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotNull;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import java.time.Duration;
@@ -152,5 +154,18 @@ class LostSessionTest {
         locks.check(3);
         locks.lock(want(FILE, false));
         assertEquals(Status.CONFLICT, otherLocks());
+    }
+
+    @Test
+    void aLostLockLeavesNoStateButItsError() throws Exception {
+        session.open();
+        locks.lock(want(FILE, false));
+        locks.events().sweep();
+        assertNotNull(locks.events().find(FILE));
+        server.evict();
+        finderOut().get(TIMEOUT_MS, TimeUnit.MILLISECONDS);
+        locks.events().sweep();
+        assertNull(locks.events().find(FILE));
+        assertThrows(FsException.class, () -> locks.check(3));
     }
 }
