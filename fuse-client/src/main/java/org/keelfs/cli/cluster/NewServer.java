@@ -198,9 +198,9 @@ final class NewServer {
     }
 
     /**
-     * Refuses to start a server of this host unless the inviting cluster has it as a member, or
-     * accepts its certificate. After a restore, two revoked servers would form a majority of the
-     * old group. So only the servers of the token are asked.
+     * Refuses to start a server of this host unless the inviting cluster accepts its certificate.
+     * Its name proves nothing: a restored server may have the same. After a restore, two revoked
+     * servers would form a majority of the old group. So only the servers of the token are asked.
      */
     static void requireAccepted(ConfigFiles files, JoinToken token)
             throws IOException, InterruptedException {
@@ -210,9 +210,7 @@ final class NewServer {
         }
         String name = ConfigFiles.setting(config, "name");
         List<MetadataMember> members = new JoinClient(token).members();
-        if (members.stream().anyMatch(each -> each.getName().equals(name))) {
-            return;
-        }
+
         var identity =
                 TlsFiles.load(
                         files.paths().pki().resolve("ca.crt"),
@@ -237,7 +235,7 @@ final class NewServer {
         }
         throw new CliException(
                 ExitCode.REFUSED,
-                "%s of this host is no member, and cannot connect (%s). If it is revoked, it must not run again: stop it, remove %s, and repeat this command"
+                "%s of this host cannot connect to the cluster (%s). If it is revoked, it must not run again: stop it, remove %s, and repeat this command"
                         .formatted(name, String.join("; ", failures), config));
     }
 }

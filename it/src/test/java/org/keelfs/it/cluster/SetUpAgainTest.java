@@ -111,7 +111,10 @@ final class SetUpAgainTest {
     @Test
     void aServerThatARestoreHasRevokedJoinsOnlyAsANewOne() throws Exception {
         Process first = create();
-        Process second = join(invite("--metadata"), "--metadata");
+        String used = invite("--metadata");
+        hosts.stop(join(used, "--metadata"));
+        // A sound server starts again, although the group has no leader without it.
+        Process second = join(used, "--metadata");
         hosts.await("the member", () -> hosts.errors(2).contains("metadata2 is a member"));
         String backup = directory.resolve("backup").toString();
         hosts.run(1, "metadata", "backup", backup).orThrow();
@@ -136,6 +139,24 @@ final class SetUpAgainTest {
         Files.delete(config);
         join(token, "--metadata");
         hosts.await("the new member", () -> hosts.errors(2).contains("metadata3 is a member"));
+    }
+
+    @Test
+    void aServerIsNotStartedBesideTheRestoredOneOfItsName() throws Exception {
+        Process first = create();
+        String backup = directory.resolve("backup").toString();
+        hosts.run(1, "metadata", "backup", backup).orThrow();
+        hosts.stop(first);
+        String key = hosts.home(1).resolve("secret/backup.key").toString();
+        hosts.run(2, "metadata", "restore", backup, "--key-file", key, "--accept").orThrow();
+        hosts.start(2, "cluster", "run");
+        hosts.await("the restored server", () -> hosts.run(2, "metadata", "list").exitCode() == 0);
+        String token = Hosts.tokenOf(hosts.run(2, "cluster", "invite", "--metadata").orThrow());
+        var refused = hosts.run(1, "cluster", "join", token, "--metadata", "--foreground");
+        assertTrue(
+                refused.exitCode() == REFUSED
+                        && refused.errors().contains("its certificate is revoked"),
+                refused::toString);
     }
 
     /** Gives a process a later certificate of its name that has ended. */
