@@ -223,6 +223,15 @@ final class KeelfsTest {
             assertEquals(ExitCode.FAILURE, ExitCode.of(new IllegalStateException("x")));
         }
 
+        /** mount.keelfs tries a line of /etc/fstab again only after this code. */
+        @Test
+        void aServerThatStillWaitsForItsNodesIsWorthAnotherAttempt() {
+            var starting = new RpcException(RpcStatus.BUSY, "waits for the storage nodes");
+            assertEquals(
+                    ExitCode.UNREACHABLE,
+                    ExitCode.of(new FsException(Errno.EIO, "cannot open a session", starting)));
+        }
+
         @Test
         void theCauseCountsWhereTheFailureItselfSaysNothing() {
             assertEquals(

@@ -33,7 +33,7 @@ public final class ExitCode {
     /** A port, mount point, store or name is in use. */
     public static final int IN_USE = 6;
 
-    /** The servers do not answer. */
+    /** The servers do not answer, or are busy. A later attempt may work. */
     public static final int UNREACHABLE = 7;
 
     /** The cluster answers, but it has a problem, or a check has found mistakes. */
@@ -64,7 +64,7 @@ public final class ExitCode {
             case RpcException e ->
                     switch (e.status()) {
                         case REFUSED -> REFUSED;
-                        case UNREACHABLE, DEADLINE, NOT_LEADER -> UNREACHABLE;
+                        case UNREACHABLE, DEADLINE, NOT_LEADER, BUSY, CANCELLED -> UNREACHABLE;
                         default -> FAILURE;
                     };
             case FsException e -> ofErrno(e.errno());

@@ -33,7 +33,7 @@ final class BootTest {
             ip link add net type veth peer name other
             ip link set net up
             ip link set other up
-            await() { for i in $(seq 300); do if "$@"; then return 0; fi; sleep 0.2; done; tail -n 5 *.log; return 1; }
+            await() { for i in $(seq 300); do if "$@"; then return 0; fi; sleep 0.2; done; tail -n 5 *.log /var/log/keelfs/*.log; return 1; }
             keelfs() { "$ROOT/scripts/keelfs" "$@"; }
             cat >common.yaml <<END
             ca: $PWD/pki/ca.crt
