@@ -26,7 +26,7 @@ admin() { $KEELFS "$@" --dir $D; }
 await() { local end=$((SECONDS + 90)); until eval "$1"; do
   [ $SECONDS -lt $end ] || { echo "not in time: $1" >&2; return 1; }; sleep 0.1; done; }
 is() { [ "$1" = "$2" ] || { echo "expected '$2', got '$1'" >&2; return 1; }; }
-exits() { local code=0; "${@:2}" >said 2>&1 || code=$?; is "$code $(<said)" "$1 $(<said)"; }
+exits() { local code=0; "${@:2}" >said 2>&1 || code=$?; [ $code = $1 ] || { cat said >&2; is "$code $(head -c 200 said)" $1; }; }
 says() { grep -q -- "$1" said || { cat said >&2; return 1; }; }
             shows() { await "{ admin status || true; } >said 2>&1; grep -q '$1' said" || { cat said >&2; return 1; }; }
             up() { ${KEELFS%/*}/up --dir $D "$@" >>up.log 2>&1 || { tail up.log >&2; return 1; }; }

@@ -40,7 +40,8 @@ git -C $A/repo add a; git -C $A/repo commit -qm one; sync $(find $A)
 for i in $(seq 20); do head -c 20000 /dev/urandom >source/$i; done; cp -r source photos
 seq 200 >$A/repo/a; git -C $A/repo commit -qam two; mv photos $A/
 signal STOP mount1; du -s $B; cp -r $B copy
-exits 0 admin status; says 'mnt1 is suspended'
+# The server first compares the chunks that the silent mount could write.
+await 'exits 0 admin status'; says 'mnt1 is suspended'
 signal CONT mount1
 for m in $A $B; do diff -r source $m/photos; git -C $m/repo fsck --strict; done
 is "$(git -C $B/repo status -s; git -C $B/repo log --format=%s | xargs)" 'two one'
@@ -61,7 +62,7 @@ touch go; signal CONT mount1; wait $program
 is "$(<printed)" 'Input/output error saved '
 is "$(cat {$A,$B}/{both,mine} | xargs)" 'Base late Base late'
 await 'grep -qs late $D/mnt2/lost+found/*/*-both'
-await 'exits 0 admin status; grep -q "^conflict: .*/$N/both" said'
+await 'exits 0 admin status && grep -q "^conflict: .*/$N/both" said'
 await '[ $(logged "conflict: .*/$N/both") -gt 0 ]'
 """);
     }
