@@ -29,6 +29,7 @@ import org.keelfs.crypto.OneTimeSecret;
 import org.keelfs.join.JoinToken;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcException;
+import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.RpcTransport;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.pki.KeyRequest;
@@ -218,6 +219,7 @@ final class NewServer {
                         Path.of(ConfigFiles.setting(config, "key")),
                         Role.METADATA);
         var failures = new ArrayList<String>();
+        boolean refused = false;
         try (var transport = new RpcTransport(identity, RpcConfig.DEFAULT)) {
             for (MetadataMember member : members) {
                 try (var server =
@@ -230,8 +232,15 @@ final class NewServer {
                     return;
                 } catch (RpcException e) {
                     failures.add(String.valueOf(e.getMessage()));
+                    refused |= e.status() == RpcStatus.REFUSED;
                 }
             }
+        }
+        if (!refused) {
+            throw new CliException(
+                    ExitCode.UNREACHABLE,
+                    "no metadata server answers %s of this host (%s): repeat this command later"
+                            .formatted(name, String.join("; ", failures)));
         }
         throw new CliException(
                 ExitCode.REFUSED,
