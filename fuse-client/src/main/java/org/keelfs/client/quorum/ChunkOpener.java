@@ -74,11 +74,7 @@ final class ChunkOpener {
     /** Why each opening in progress had to ask again. An entry goes after the opening has ended. */
     private final Map<ChunkPosition, String> delays = new ConcurrentHashMap<>();
 
-    /**
-     * Epochs in which this session began a seal that is not accepted yet. There must not be a
-     * second seal of this session in the same epoch (R3).
-     */
-    private final Map<ChunkId, Long> sealsBegun = new ConcurrentHashMap<>();
+    private final BegunSeals sealsBegun = new BegunSeals();
 
     /**
      * One chunk that is being opened.
@@ -408,8 +404,7 @@ final class ChunkOpener {
     }
 
     private void seal(Opening opening, OpenChunk chunk, Layout layout) {
-        Long begun = sealsBegun.put(chunk.id(), chunk.epoch());
-        if (begun != null && begun >= chunk.epoch()) {
+        if (!sealsBegun.tryBegin(chunk.id(), chunk.epoch())) {
             again(opening, "a seal in this epoch did not come to an end", chunk.epoch());
             return;
         }
@@ -479,7 +474,7 @@ final class ChunkOpener {
                                         chunk.epoch(),
                                         String.valueOf(thrown));
                             } else if (accepted) {
-                                sealsBegun.remove(chunk.id(), chunk.epoch());
+                                sealsBegun.onAccepted(chunk.id(), chunk.epoch());
                             } else {
                                 // The epoch ended during the seal.
                                 chunk.endEpoch();
