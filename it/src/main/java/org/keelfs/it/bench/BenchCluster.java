@@ -198,6 +198,15 @@ final class BenchCluster implements AutoCloseable {
                 Shell.bash(cluster.directory(), Map.of(), script, timeout).orThrow().strip());
     }
 
+    /** Lets a node catch up that a large write has left out. */
+    void awaitReplicated() throws IOException {
+        if (!status().replicated()) {
+            keelfs("heal resume");
+            await("all replicas", ClusterReport::replicated);
+            keelfs("heal pause");
+        }
+    }
+
     /** Waits until the nodes have dropped all chunks of removed files and volumes. */
     void awaitDeleted() {
         await(

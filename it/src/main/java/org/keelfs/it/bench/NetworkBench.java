@@ -54,7 +54,7 @@ public final class NetworkBench {
                 bench.start(variant);
             }
             System.out.println(
-                    "| line | transport | relay | write, MiB/s | of the line | bytes sent for each byte | cold read, MiB/s | of the line | 4 KiB + fsync, files/s |");
+                    "| link | transport | relay | write, MiB/s | of the link | bytes sent for each byte | cold read, MiB/s | of the link | 4 KiB + fsync, files/s |");
             System.out.println("| --- ".repeat(9) + "|");
             lines.forEach(line -> bench.warmUpAndMeasure(line, warmUp));
         }

@@ -61,6 +61,7 @@ public final class PackBench {
         cluster.keelfs("volume create one --replicas 1");
         cluster.keelfs("volume create two --replicas 2");
         cluster.keelfs("put " + random.path() + " warm");
+        cluster.awaitReplicated();
         cluster.get("warm", random);
         step("flame graphs");
         BenchFile profiled = compressible.getFirst();
@@ -101,6 +102,7 @@ public final class PackBench {
         step("put and get: " + form + ", " + file.kind());
         long diskBytes = cluster.diskBytes();
         Cost put = cluster.keelfs("put %s %s %s".formatted(file.path(), name, options));
+        cluster.awaitReplicated();
         Cost get = cluster.get(name, file);
         return new Transfer(form, file.kind(), put, get, cluster.diskBytes() - diskBytes);
     }
