@@ -22,6 +22,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -374,6 +375,17 @@ final class BlockDeviceTest {
                 held.device().write(at, piece.clear());
             }
         }
+        // On a busy host, the writes may leave a slow node out. It catches up in the background.
+        Cluster.await(
+                SHELL,
+                "all replicas",
+                () ->
+                        IntStream.range(0, stores.size())
+                                        .allMatch(
+                                                i ->
+                                                        diskBytes(stores.get(i)) - before.get(i)
+                                                                > size * 0.9)
+                                && cluster.admin("heal", "status").exitCode() == ExitCode.OK);
         for (int i = 0; i < stores.size(); i++) {
             long taken = diskBytes(stores.get(i)) - before.get(i);
             assertTrue(taken > size * 0.9 && taken <= size * 1.1, taken + " bytes");

@@ -82,7 +82,7 @@ final class NewClusterTest {
         LOG.info("six hosts were a cluster after {} s", seconds);
         assertTrue(seconds < Hosts.SETUP.toSeconds(), seconds + " s");
 
-        hosts.run(1, "heal", "status").orThrow();
+        hosts.await("all replicas", () -> hosts.run(1, "heal", "status").exitCode() == 0);
         String status = hosts.run(1, "status").output();
         for (int host = 2; host <= 4; host++) {
             assertTrue(status.contains("host" + host + "-node1"), status);

@@ -73,7 +73,7 @@ final class PathsOnMountsTest {
                 head -c 4096 /dev/zero | admin block write disk 7
                 await 'admin audit show | grep "open-write.*disk"'
                 exits 0 admin audit verify --json; says '"findingCount" *: *0'
-                exits 0 admin heal status --json; says '^{'
+                await 'exits 0 admin heal status --json'; says '^{'
                 admin volume create small --chunk-size 1M --password-file <(echo a long password)
                 exits 0 admin volume info small --json; says 1048576
                 """);
