@@ -306,7 +306,8 @@ final class PackageTest {
             mount -t keelfs main /data
             await nfs_has late1 /model
             cmp /model /srv/late2
-            if keelfs status | grep 'not upgraded'; then exit 1; fi
+            await sh -c 'keelfs status >/said'
+            if grep 'not upgraded' /said; then exit 1; fi
             keelfs fsck --deep
             systemctl stop data.mount keelfs-mount@srv
             systemctl stop keelfs-metadata

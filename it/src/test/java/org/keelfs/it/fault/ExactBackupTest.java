@@ -155,7 +155,7 @@ final class ExactBackupTest {
                     old=$(admin status --json | python3 -c 'import json, sys; print(max(json.load(sys.stdin)["nodes"], key=lambda n: n["chunks"])["name"])')
                     admin node drain $old; shows 'deleted chunks waiting 0'; end TERM mount1 mount2; end KILL metadata1 $old
                     admin metadata restore backup --accept; start metadata1; shows "start $old, or give up"; admin node remove $old --force
-                    await '! admin status | grep -q restore'; for i in $(seq 12); do admin get $N/f$i - | cmp - cold; done
+                    await '{ admin status >said || [ $? = 8 ]; } && ! grep -q restore said'; for i in $(seq 12); do admin get $N/f$i - | cmp - cold; done
                     """);
         }
     }

@@ -33,7 +33,7 @@ final class ReplicaCountTest {
                     for i in $(seq 300); do seq $i >$A/f$i; done; head -c 20M /dev/urandom >$A/big; cp $A/big $A/clone; echo x >>$A/clone
                     (cd $A; cksum *) >sums; admin snapshot create first; rm $A/f1??; echo y >>$A/big
                     (i=0; until [ -e stop ]; do ((++i)); echo $i | dd of=$B/log oflag=append conv=notrunc,fsync status=none; echo $i >$B/new$((i % 20)); echo $i >count; sleep 0.1; done) & writer=$!
-                    ! admin volume set main --replicas 3 2>said; says 'need 3 storage nodes'
+                    ! admin volume set main --replicas 3 2>said || exit 1; says 'need 3 storage nodes'
                     up --nodes 3; shows '^volume main has 1 replica, and survives no lost node'
                     change() { admin heal pause; admin volume set main --replicas $1 --yes --no-wait; shows "changes to $1 replicas: [1-9].* left"
                         admin snapshot create $2; admin heal resume; sleep 0.5; end KILL $2; start $2; shows '^healthy'; admin fsck; }

@@ -231,7 +231,7 @@ final class SeveralMountsProgramsTest {
                 printf 'OBJECTS = %s main.o\\nprogram: $(OBJECTS)\\n\\tgcc -o $@ $(OBJECTS)\\n' "$(echo f{1..12}.o)" > Makefile
                 cd $B/src; make -s -j4; $A/src/program
                 cd $A/src; make -q; echo "int f3(void) { return 103; }" > f3.c
-                cd $B/src; ! make -q; make -s -j4; $A/src/program; ls $A/src/*.o | wc -l
+                cd $B/src; if make -q; then exit 1; fi; make -s -j4; $A/src/program; ls $A/src/*.o | wc -l
                 """;
         assertEquals("78\n178\n13\n", shell(script));
     }

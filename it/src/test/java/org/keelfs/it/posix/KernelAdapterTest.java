@@ -126,7 +126,8 @@ class KernelAdapterTest extends AdapterContract {
         mount.cache().invalidateData(e, 0, 0);
         mount.cache().expireNames(e, List.of(Name.of("file"), Name.of("born")));
         assertEquals(
-                "born\n", MountPrograms.bash(dir(), "ls e; ! cat e/file 2>/dev/null; cat e/born"));
+                "born\n",
+                MountPrograms.bash(dir(), "ls e; ! cat e/file 2>/dev/null && cat e/born"));
         fileSystem.release(CALL, born.entry().attributes().inode(), 1, 0, false);
 
         mount.cache().invalidateAttributes(new InodeId(987654321));
