@@ -118,13 +118,19 @@ final class KeptStoresTest {
         assertRows(unpacked.resolve(BackupFile.STORE));
     }
 
-    private static void assertRows(Path directory) {
+    private void assertRows(Path directory) {
         assertTrue(RocksStore.exists(directory));
         try (var store = RocksStore.open(directory, StoreBudget.SMALL)) {
             var tables = new StoredTables(store.keys());
             assertFiles(tables);
             assertFeatures(tables);
             assertPeople(tables);
+            // Since 0.2.0, a backup holds its chunks with a hidden snapshot.
+            assertEquals(
+                    archive.endsWith("0.1.0.tar.xz") ? 0 : 1,
+                    tables.snapshots().of(volume(tables, "main").id()).stream()
+                            .filter(SnapshotRow::isHeld)
+                            .count());
         }
     }
 
@@ -147,7 +153,7 @@ final class KeptStoresTest {
         assertEquals(
                 List.of("first", "second"),
                 tables.snapshots().of(main).stream()
-                        .filter(row -> !row.scheduled())
+                        .filter(row -> !row.scheduled() && !row.isHeld())
                         .map(SnapshotRow::name)
                         .toList());
         assertEquals(List.of(), tables.snapshots().check(() -> {}));
