@@ -40,6 +40,9 @@ final class Handshake extends ChannelInboundHandlerAdapter {
      */
     static final int OLDEST_VERSION = 12;
 
+    /** Precedes the reason that the peer has sent. */
+    static final String PEER_REFUSES = "the peer refuses: ";
+
     static final String LATE = "no handshake in time";
 
     /** Result of the handshake. One of the two methods is called, once. */
@@ -195,7 +198,7 @@ final class Handshake extends ChannelInboundHandlerAdapter {
             throw new GarbledFrameException("no handshake");
         }
         if (hello.getStatus() != RpcStatus.OK.ordinal()) {
-            fail(RpcStatus.REFUSED, "the peer refuses: " + FrameCodec.errorOf(hello));
+            fail(RpcStatus.REFUSED, PEER_REFUSES + FrameCodec.errorOf(hello));
         } else if (hello.getVersion() < OLDEST_VERSION) {
             fail(
                     RpcStatus.REFUSED,

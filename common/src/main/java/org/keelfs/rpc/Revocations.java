@@ -9,7 +9,8 @@ import org.keelfs.security.tls.Role;
 
 /** Revoked certificates: refuses their holders and ends their connections. Thread-safe. */
 final class Revocations {
-    private static final String REASON = "its certificate is revoked";
+    /** Peers of all releases recognize a revocation by this text. */
+    static final String REASON = "its certificate is revoked";
 
     private final Set<Link> links = ConcurrentHashMap.newKeySet();
 

@@ -16,4 +16,13 @@ public final class RpcException extends RuntimeException {
     public RpcStatus status() {
         return status;
     }
+
+    /**
+     * Whether the peer has refused a TCP connection because the caller's certificate is revoked.
+     */
+    public boolean isRevocation() {
+        return status == RpcStatus.REFUSED
+                && String.valueOf(getMessage())
+                        .contains(Handshake.PEER_REFUSES + Revocations.REASON);
+    }
 }

@@ -11,6 +11,7 @@ import java.security.cert.X509Certificate;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.AtomicFile;
 import org.keelfs.base.Endpoints;
@@ -218,8 +219,7 @@ final class NewServer {
                         Path.of(ConfigFiles.setting(config, "cert")),
                         Path.of(ConfigFiles.setting(config, "key")),
                         Role.METADATA);
-        var failures = new ArrayList<String>();
-        boolean refused = false;
+        var failures = new ArrayList<RpcException>();
         try (var transport = new RpcTransport(identity, RpcConfig.DEFAULT)) {
             for (MetadataMember member : members) {
                 try (var server =
@@ -231,20 +231,27 @@ final class NewServer {
                                     ASK_MS);
                     return;
                 } catch (RpcException e) {
-                    failures.add(String.valueOf(e.getMessage()));
-                    refused |= e.status() == RpcStatus.REFUSED;
+                    failures.add(e);
                 }
             }
         }
-        if (!refused) {
-            throw new CliException(
-                    ExitCode.UNREACHABLE,
-                    "no metadata server answers %s of this host (%s): repeat this command later"
-                            .formatted(name, String.join("; ", failures)));
+        throw notAccepted(name, config, failures);
+    }
+
+    /** Advises the removal of the configuration only if a server has confirmed the revocation. */
+    static CliException notAccepted(String name, Path config, List<RpcException> failures) {
+        String reasons =
+                failures.stream().map(RpcException::getMessage).collect(Collectors.joining("; "));
+        String problem =
+                "%s of this host cannot connect to the cluster (%s)".formatted(name, reasons);
+        if (failures.stream().anyMatch(RpcException::isRevocation)) {
+            return new CliException(
+                    ExitCode.REFUSED,
+                    "%s. It must not run again: stop it, remove %s, and repeat this command"
+                            .formatted(problem, config));
         }
-        throw new CliException(
-                ExitCode.REFUSED,
-                "%s of this host cannot connect to the cluster (%s). If it is revoked, it must not run again: stop it, remove %s, and repeat this command"
-                        .formatted(name, String.join("; ", failures), config));
+        return failures.stream().anyMatch(each -> each.status() == RpcStatus.REFUSED)
+                ? new CliException(ExitCode.REFUSED, problem)
+                : new CliException(ExitCode.UNREACHABLE, problem + ": repeat this command later");
     }
 }

@@ -13,7 +13,8 @@ public final class CliException extends RuntimeException {
         this.code = code;
     }
 
-    int code() {
+    /** One of {@link ExitCode}. */
+    public int code() {
         return code;
     }
 }
