@@ -26,6 +26,7 @@ import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.Rpcs;
+import org.keelfs.schema.MetadataFormat;
 import org.keelfs.schema.RevocationRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.security.tls.TlsIdentity;
@@ -198,6 +199,7 @@ final class GroupMembership implements AutoCloseable {
         var request =
                 AddMemberRequest.newBuilder()
                         .setMember(setup.self())
+                        .setFormat(MetadataFormat.NEWEST)
                         .setId(id)
                         .setGroup(member == null ? "" : member.group().toString());
         AddMemberReply reply = call(leader, Rpcs.ADD_MEMBER, request.build());

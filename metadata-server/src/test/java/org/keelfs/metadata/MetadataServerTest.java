@@ -25,13 +25,17 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.keelfs.base.Errno;
+import org.keelfs.metadata.raft.MemberFile;
 import org.keelfs.model.FileSize;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.MetadataProto.*;
+import org.keelfs.wire.proto.MetadataProto.AddMemberReply;
+import org.keelfs.wire.proto.MetadataProto.AddMemberRequest;
 import org.keelfs.wire.proto.NodeProto;
 
 @Timeout(60)
@@ -65,6 +69,24 @@ class MetadataServerTest {
         assertEquals(first.getResults(0).getInode(), again.getResults(0).getInode());
         assertEquals(0, again.getResults(0).getErrno());
         assertEquals(0, again.getResults(1).getErrno());
+    }
+
+    /**
+     * It would end at the first row that it cannot read, and a group of two would have no majority.
+     */
+    @Test
+    void aServerOfTheLastReleaseCannotJoin() throws Exception {
+        var request = AddMemberRequest.newBuilder().setId(MemberFile.newId("metadata2"));
+        request.getMemberBuilder()
+                .setName("metadata2")
+                .setHost("127.0.0.1")
+                .setPort(7540)
+                .setRaftPort(7543);
+        AddMemberReply reply =
+                server.connect("metadata2", Role.METADATA)
+                        .callAndWait(Rpcs.ADD_MEMBER, request.build(), TestServer.TIMEOUT_MS);
+        assertEquals(
+                "its release is older than the leader's: upgrade its host", reply.getRefused());
     }
 
     @Test

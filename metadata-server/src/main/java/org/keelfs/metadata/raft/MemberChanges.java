@@ -17,6 +17,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.schema.MetadataFormat;
 import org.keelfs.wire.proto.MetadataProto.AddMemberReply;
 import org.keelfs.wire.proto.MetadataProto.AddMemberRequest;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
@@ -69,6 +70,10 @@ public final class MemberChanges implements AutoCloseable {
                 || !RANDOM_PART.matcher(request.getId()).matches()) {
             return "its name is '%s', but its certificate is for '%s'"
                     .formatted(name, rpc.peer().commonName());
+        }
+        // The format may rise while the server joins, so the present one is not enough.
+        if (request.getFormat() < MetadataFormat.NEWEST) {
+            return "its release is older than the leader's: upgrade its host";
         }
         for (MetadataMember each : members) {
             if (each.getName().equals(name)) {
