@@ -21,6 +21,7 @@ import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
+import org.keelfs.base.Release;
 import org.keelfs.metadata.layout.CapabilityIssuer;
 import org.keelfs.metadata.layout.Layouts;
 import org.keelfs.metadata.log.MetadataLog;
@@ -200,16 +201,25 @@ final class MoveDriver {
      */
     private CompletableFuture<Boolean> scrub(ChunkId chunk, NodeId node) {
         RpcClient client = links.to(node);
-        return client == null
-                ? notConnected(node)
-                : client.call(
-                                Rpcs.INSPECT_CHUNKS,
-                                InspectChunksRequest.newBuilder()
-                                        .addChunks(chunk.value())
-                                        .setScrub(true)
-                                        .build(),
-                                CATCH_UP_TIMEOUT_MS)
-                        .thenApply(reply -> reply.getChunks(0).getDamaged());
+        String release =
+                nodes.node(node) instanceof NodeTable.Node known ? known.report().release() : "";
+        if (client == null || release.isEmpty()) {
+            return notConnected(node);
+        }
+        // Release 0.1.0 answers without reading. Such a node may have been down when the change was
+        // ordered.
+        if (Release.isOlder(release)) {
+            return CompletableFuture.failedFuture(
+                    new FsException(Errno.EAGAIN, "first upgrade " + NodeNames.in(nodes).of(node)));
+        }
+        return client.call(
+                        Rpcs.INSPECT_CHUNKS,
+                        InspectChunksRequest.newBuilder()
+                                .addChunks(chunk.value())
+                                .setScrub(true)
+                                .build(),
+                        CATCH_UP_TIMEOUT_MS)
+                .thenApply(reply -> reply.getChunks(0).getDamaged());
     }
 
     private <T> CompletableFuture<T> notConnected(NodeId node) {
