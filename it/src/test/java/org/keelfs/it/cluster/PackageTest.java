@@ -282,12 +282,12 @@ final class PackageTest {
             await test -s /log
             dpkg -i /keelfs.deb
             lines=$(wc -l </log)
-            await keelfs status
+            await sh -c 'keelfs status >/said'
             earlier=""
             if [ "$older" != "$(keelfs --version)" ]; then
                 earlier=1
-                test "$(keelfs status | grep -c 'not upgraded yet')" = 1
-                keelfs status | grep 'not upgraded yet: mounts .*/data.*/srv.*block device disk'
+                test "$(grep -c 'not upgraded yet' /said)" = 1
+                grep 'not upgraded yet: mounts .*/data.*/srv.*block device disk' /said
             fi
             # The older mounts first need the code for packs and snapshots when their jars are gone.
             compare() { for file in $1/{,.snapshots/before/}{plain,packed}; do cmp /model $file; done; }
@@ -316,6 +316,38 @@ final class PackageTest {
             mount -t keelfs main /data
             compare /data
             test ! -e /data/late1
+            """;
+
+    /** The recipes of replace-disk.md and restore-metadata.md, in their written order. */
+    private static final String REPAIRS =
+            """
+            await() { for i in $(seq 90); do if "$@"; then return; fi; sleep 1; done; return 1; }
+            dpkg -i /keelfs.deb
+            mkdir /disk{1,2,3,4} /data
+            keelfs cluster create --name prod --host 127.0.0.1 --node /disk1 --node /disk2 --node /disk3
+            keelfs status --wait-nodes 3 --timeout 60
+            mount -t keelfs main /data
+            head -c 20000000 /dev/urandom >/model
+            dd if=/model of=/data/file bs=1M conv=fsync
+            slow=$(keelfs node list | grep -o '[^ ]*-node1')
+            $(keelfs cluster invite) --node /disk4 2>&1 | tee /said
+            grep -F ${slow%1}4 /said
+            keelfs node replace $slow ${slow%1}4
+            systemctl disable --now keelfs-node@1
+            rm /etc/keelfs/node1.yaml
+            keelfs node remove $slow
+            await keelfs status
+
+            keelfs metadata backup /backup
+            echo later | dd of=/data/file conv=notrunc,fsync
+            umount /data
+            systemctl disable --now keelfs-metadata
+            keelfs metadata restore /backup --key-file /etc/keelfs/secret/backup.key --accept
+            systemctl enable --now keelfs-metadata
+            await sh -c 'keelfs status >/said && ! grep -i restore /said'
+            mount -t keelfs main /data
+            cmp /model /data/file
+            keelfs fsck --deep
             """;
 
     private static final String UNIT =
@@ -363,7 +395,8 @@ final class PackageTest {
         Files.writeString(units.resolve("test.service"), UNIT);
         Path wants = Files.createDirectories(units.resolve("multi-user.target.wants"));
         Files.createSymbolicLink(wants.resolve("test.service"), Path.of("../test.service"));
-        Shell.bash(directory, Map.of(), "cp -a host upgraded", PREPARE).orThrow();
+        Shell.bash(directory, Map.of(), "cp -a host upgraded && cp -a host repaired", PREPARE)
+                .orThrow();
     }
 
     @Test
@@ -382,6 +415,12 @@ final class PackageTest {
     void anUpgradeFailsNoCall() throws IOException {
         boot(directory.resolve("upgraded"), UPGRADE);
         Shell.bash(directory, Map.of(), "rm -rf --one-file-system upgraded", PREPARE).orThrow();
+    }
+
+    @Test
+    void aDiskIsReplacedAndABackupRestoredAsTheDocumentsSay() throws IOException {
+        boot(directory.resolve("repaired"), REPAIRS);
+        Shell.bash(directory, Map.of(), "rm -rf --one-file-system repaired", PREPARE).orThrow();
     }
 
     /** Boots the host, runs a script on it, and shuts it down. */

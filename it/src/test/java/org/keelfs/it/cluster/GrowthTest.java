@@ -1,0 +1,96 @@
+package org.keelfs.it.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
+
+/** "To begin with one host and one disk" of docs/operations/create-cluster.md. */
+@Timeout(value = 400, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag(Tags.FAULTS)
+final class GrowthTest {
+    @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
+    Path directory;
+
+    private Hosts hosts;
+
+    @BeforeEach
+    void prepare() throws IOException {
+        hosts = new Hosts(directory, 3);
+    }
+
+    @AfterEach
+    void stop() throws Exception {
+        hosts.close();
+    }
+
+    @Test
+    void aClusterThatHasGrownToThreeHostsSurvivesTheFirstOne() throws Exception {
+        Process first =
+                hosts.start(
+                        1,
+                        "cluster",
+                        "create",
+                        "--name",
+                        "prod",
+                        "--replicas",
+                        "1",
+                        "--node",
+                        disk(1),
+                        "--foreground");
+        hosts.await("a token", () -> hosts.tokens().size() == 1);
+        hosts.run(1, "status", "--wait-nodes", "1", "--timeout", "60").orThrow();
+        Path file = Files.writeString(directory.resolve("early"), "one replica\n".repeat(500_000));
+        hosts.run(1, "put", file.toString(), "early").orThrow();
+
+        join(2);
+        join(3);
+        hosts.await(
+                "three nodes",
+                () ->
+                        hosts.run(1, "node", "list")
+                                        .output()
+                                        .lines()
+                                        .filter(line -> line.contains(" up "))
+                                        .count()
+                                == 3);
+        hosts.run(1, "volume", "set", "main", "--replicas", "3").orThrow();
+        hosts.await("a healthy cluster", () -> hosts.run(1, "status").exitCode() == 0);
+        hosts.destroy(1, first);
+
+        Path copy = directory.resolve("copy");
+        hosts.run(2, "get", "early", copy.toString()).orThrow();
+        assertEquals(-1, Files.mismatch(file, copy));
+    }
+
+    private void join(int host) throws IOException {
+        String token =
+                Hosts.tokenOf(
+                        hosts.run(1, "cluster", "invite", "--metadata", "--node", "--client")
+                                .orThrow());
+        hosts.start(
+                host,
+                "cluster",
+                "join",
+                token,
+                "--metadata",
+                "--node",
+                disk(host),
+                "--client",
+                "--foreground");
+        hosts.await("the join", () -> hosts.errors(host).contains("is a member"));
+    }
+
+    private String disk(int host) throws IOException {
+        return Files.createDirectories(hosts.home(host).resolve("disk")).toString();
+    }
+}
