@@ -105,7 +105,10 @@ final class BootTest {
                 mount --bind fstab /etc/fstab
                 if mount -a 2>said; then exit 1; fi
                 grep 'trying again in the background' said
-                (create) >second.log 2>&1 &
+                # An attempt also fails while the server waits for its node: for two heartbeats at most.
+                KEELFS_HEARTBEAT=30s keelfs metadata-server --config run/conf/metadata1.yaml >server.log 2>&1 &
+                await grep -q '^keelfs.*waits for the storage nodes' /var/log/keelfs/*.log
+                keelfs storage-node --config run/conf/node1.yaml >node.log 2>&1 &
                 await findmnt --types fuse.keelfs $PWD/mnt
                 written() { echo six | dd of=mnt/file conv=fsync; }
                 await written
