@@ -45,7 +45,8 @@ final class CommandLineTest {
     }
 
     private Path fresh(String name) throws IOException {
-        return Files.createDirectories(directory.resolve(name));
+        // The cluster removes the mounts below its directory, also after a failure.
+        return Files.createDirectories(cluster.directory().resolve("test").resolve(name));
     }
 
     /** A copy of a configuration with some settings changed. */
