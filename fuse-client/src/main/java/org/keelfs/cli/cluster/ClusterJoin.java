@@ -227,6 +227,13 @@ final class ClusterJoin implements Callable<Integer> {
                     admitted.leader(),
                     ConfigFiles.rackLine(options.rack));
         }
+        if (newServer != null) {
+            newServer.addToClient(reply);
+        }
+        printJoined(authority, reply, newClient);
+    }
+
+    private static void printJoined(X509Certificate authority, JoinReply reply, boolean newClient) {
         String cluster = CertificateAuthority.clusterOf(authority);
         System.err.println(("this host has joined the cluster " + cluster).strip());
         if (newClient) {

@@ -28,6 +28,7 @@ import org.keelfs.config.ConfigFile;
 import org.keelfs.config.TlsFiles;
 import org.keelfs.crypto.OneTimeSecret;
 import org.keelfs.join.JoinToken;
+import org.keelfs.rpc.MemberList;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
@@ -131,6 +132,27 @@ final class NewServer {
         X509Certificate issued = JoinClient.certificate(reply.getMetadataCertificate());
         String name = files.keep(new TlsIdentity(authority, issued, serverKey.key()), members);
         files.metadata(CONFIG, name, address, port, otherPorts(port) + alerts(reply.getSecrets()));
+    }
+
+    /**
+     * Tells the client of this host, if there is one, of the installed server. The first host may
+     * be lost before the client connects.
+     */
+    void addToClient(JoinReply reply) throws IOException {
+        if (Files.notExists(files.paths().client())) {
+            return;
+        }
+        Path config = files.paths().config(CONFIG);
+        var members = new ArrayList<>(reply.getGroup().getMembersList());
+        members.add(
+                MetadataMember.newBuilder()
+                        .setName(ConfigFiles.setting(config, "name"))
+                        .setHost(ConfigFiles.setting(config, "host"))
+                        .setPort(port)
+                        .build());
+        MemberList.write(
+                MemberList.fileBeside(Path.of(ConfigFiles.setting(files.paths().client(), "cert"))),
+                members);
     }
 
     private static String alerts(ServerSecrets secrets) {
