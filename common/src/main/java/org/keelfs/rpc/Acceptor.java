@@ -18,6 +18,9 @@ import org.slf4j.LoggerFactory;
 final class Acceptor {
     private static final Logger LOG = LoggerFactory.getLogger(Acceptor.class);
 
+    /** Part of the protocol: peers recognize the connection limit by this text. */
+    static final String AT_LIMIT = " has too many connections to this server";
+
     private final RpcTransport transport;
     private final RpcAuthority authority;
     private final RpcHandler handler;
@@ -98,7 +101,7 @@ final class Acceptor {
                 channel instanceof QuicChannel ? budgets.quicConnections() : budgets.connections();
         String subject = identity.subject();
         if (!budget.take(subject, 1)) {
-            return identity.commonName() + " has too many connections to this server";
+            return identity.commonName() + AT_LIMIT;
         }
         strangers.remove(channel);
         var _ = channel.closeFuture().addListener(_ -> budget.giveBack(subject, 1));

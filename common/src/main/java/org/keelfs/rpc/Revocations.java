@@ -9,7 +9,7 @@ import org.keelfs.security.tls.Role;
 
 /** Revoked certificates: refuses their holders and ends their connections. Thread-safe. */
 final class Revocations {
-    /** Peers of all releases recognize a revocation by this text. */
+    /** Part of the protocol: from release 0.2.0 on, peers recognize a revocation by this text. */
     static final String REASON = "its certificate is revoked";
 
     private final Set<Link> links = ConcurrentHashMap.newKeySet();

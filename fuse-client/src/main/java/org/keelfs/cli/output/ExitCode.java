@@ -63,7 +63,7 @@ public final class ExitCode {
             case OverlappingFileLockException _ -> IN_USE;
             case RpcException e ->
                     switch (e.status()) {
-                        case REFUSED -> REFUSED;
+                        case REFUSED -> e.isConnectionLimit() ? UNREACHABLE : REFUSED;
                         case UNREACHABLE, DEADLINE, NOT_LEADER, BUSY, CANCELLED -> UNREACHABLE;
                         default -> FAILURE;
                     };
