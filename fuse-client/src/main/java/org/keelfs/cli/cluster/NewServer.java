@@ -24,6 +24,7 @@ import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.session.AdminConfig;
 import org.keelfs.cli.session.AdminConnection;
+import org.keelfs.config.ConfigException;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.config.TlsFiles;
 import org.keelfs.crypto.OneTimeSecret;
@@ -31,7 +32,6 @@ import org.keelfs.join.JoinToken;
 import org.keelfs.rpc.MemberList;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.RpcTransport;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.pki.KeyRequest;
@@ -136,12 +136,9 @@ final class NewServer {
 
     /**
      * Tells the client of this host, if there is one, of the installed server. The first host may
-     * be lost before the client connects.
+     * be lost before the client connects. A failure only warns: the token is used up by now.
      */
-    void addToClient(JoinReply reply) throws IOException {
-        if (Files.notExists(files.paths().client())) {
-            return;
-        }
+    void addToClient(JoinReply reply) {
         Path config = files.paths().config(CONFIG);
         var members = new ArrayList<>(reply.getGroup().getMembersList());
         members.add(
@@ -150,9 +147,15 @@ final class NewServer {
                         .setHost(ConfigFiles.setting(config, "host"))
                         .setPort(port)
                         .build());
-        MemberList.write(
-                MemberList.fileBeside(Path.of(ConfigFiles.setting(files.paths().client(), "cert"))),
-                members);
+        try {
+            String certificate = ConfigFiles.setting(files.paths().client(), "cert");
+            if (!certificate.isEmpty()) {
+                MemberList.write(MemberList.fileBeside(Path.of(certificate)), members);
+            }
+        } catch (IOException | ConfigException e) {
+            System.err.println(
+                    "the client's list of metadata servers is not updated: " + e.getMessage());
+        }
     }
 
     private static String alerts(ServerSecrets secrets) {
@@ -272,7 +275,7 @@ final class NewServer {
                     "%s. It must not run again: stop it, remove %s, and repeat this command"
                             .formatted(problem, config));
         }
-        return failures.stream().anyMatch(each -> each.status() == RpcStatus.REFUSED)
+        return failures.stream().anyMatch(each -> ExitCode.of(each) == ExitCode.REFUSED)
                 ? new CliException(ExitCode.REFUSED, problem)
                 : new CliException(ExitCode.UNREACHABLE, problem + ": repeat this command later");
     }

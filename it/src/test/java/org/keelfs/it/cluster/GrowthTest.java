@@ -13,6 +13,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.cli.host.ConfigFiles;
+import org.keelfs.cli.host.InstallPaths;
+import org.keelfs.rpc.MemberList;
 
 /** "To begin with one host and one disk" of docs/operations/create-cluster.md. */
 @Timeout(value = 400, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
@@ -70,6 +73,17 @@ final class GrowthTest {
         Path copy = directory.resolve("copy");
         hosts.run(2, "get", "early", copy.toString()).orThrow();
         assertEquals(-1, Files.mismatch(file, copy));
+
+        // The remedy of lost-host.md for a client that knows only lost servers.
+        InstallPaths third = InstallPaths.of(hosts.home(3));
+        Files.delete(MemberList.fileBeside(Path.of(ConfigFiles.setting(third.client(), "cert"))));
+        String living = "metadata-host: " + ConfigFiles.setting(third.config("metadata1"), "host");
+        Files.writeString(
+                third.client(),
+                Files.readString(third.client()).replaceFirst("metadata-host: .*", living));
+        Path second = directory.resolve("second");
+        hosts.run(3, "get", "early", second.toString()).orThrow();
+        assertEquals(-1, Files.mismatch(file, second));
     }
 
     private void join(int host) throws IOException {
