@@ -203,8 +203,14 @@ final class MoveDriver {
         RpcClient client = links.to(node);
         String release =
                 nodes.node(node) instanceof NodeTable.Node known ? known.report().release() : "";
-        if (client == null || release.isEmpty()) {
+        if (client == null) {
             return notConnected(node);
+        }
+        if (release.isEmpty()) {
+            return CompletableFuture.failedFuture(
+                    new FsException(
+                            Errno.EAGAIN,
+                            NodeNames.in(nodes).of(node) + " has sent no heartbeat yet"));
         }
         // Release 0.1.0 answers without reading. Such a node may have been down when the change was
         // ordered.

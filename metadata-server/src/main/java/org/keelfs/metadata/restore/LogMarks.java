@@ -174,14 +174,10 @@ public final class LogMarks {
                 > present().count();
     }
 
-    /** Whether a node is known to have release 0.1.0. */
-    public boolean isAnyOld() {
-        return count(Optional::isEmpty) > 0;
-    }
-
-    /** Whether so many are that no hold could be released. */
+    /** Whether so many nodes have release 0.1.0 that no hold could be released. */
     boolean areMostOld() {
-        return isAnyOld() && 2 * count(Optional::isEmpty) >= present().count();
+        long old = count(Optional::isEmpty);
+        return old > 0 && 2 * old >= present().count();
     }
 
     /** A mark for this store. Completes when the log is durable up to here. */

@@ -3,6 +3,7 @@ package org.keelfs.metadata.volume;
 import java.util.concurrent.CompletableFuture;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Release;
 import org.keelfs.metadata.log.CallAnswers;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeTable;
@@ -63,7 +64,10 @@ public record ReplicaCountService(ServiceContext context, NodeTable nodes, LogMa
                 "another command has just changed the number of replicas");
         // A node of release 0.1.0 does not scrub on request.
         FsException.require(
-                replicas >= volume.replicas() || !marks.isAnyOld(),
+                replicas >= volume.replicas()
+                        || nodes.all().stream()
+                                .filter(node -> !node.row().gone())
+                                .noneMatch(node -> Release.isOlder(node.report().release())),
                 Errno.EAGAIN,
                 "first upgrade all storage nodes");
         if (replicas > volume.replicas()) {
