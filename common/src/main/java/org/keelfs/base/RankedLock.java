@@ -83,7 +83,11 @@ public final class RankedLock extends ReentrantLock {
         }
     }
 
-    private void checkOrder() {
+    /**
+     * Throws an {@link AssertionError} if assertions are on and this thread must not wait for this
+     * lock. For a caller that tries the lock first, and waits only when it is busy.
+     */
+    public void checkOrder() {
         if (!CHECKED || isHeldByCurrentThread()) {
             return;
         }

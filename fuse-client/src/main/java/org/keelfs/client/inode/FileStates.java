@@ -52,19 +52,19 @@ public final class FileStates {
      * at the deadline, and EINTR when the program is killed.
      */
     public FileState locked(Call call, InodeId inode) {
-        FileState state = tryLocked(inode);
-        if (state != null) {
-            return state;
-        }
-        call.beforeWait();
-        return locked(inode, this::lockInTime);
+        return locked(inode, state -> lockInTime(call, state));
     }
 
     private FileState made(InodeId inode) {
         return new FileState(inode, this);
     }
 
-    private void lockInTime(FileState state) {
+    private void lockInTime(Call call, FileState state) {
+        state.lock.checkOrder();
+        if (state.lock.tryLock()) {
+            return;
+        }
+        call.beforeWait();
         try {
             if (!deadlines.await(deadlines.next(), state.lock::tryLock)) {
                 throw new FsException(Errno.EIO, state.inode + " is in use for too long");

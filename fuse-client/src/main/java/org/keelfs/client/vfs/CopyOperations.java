@@ -4,6 +4,7 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Poll;
@@ -65,6 +66,14 @@ final class CopyOperations {
         Range first(long bytes) {
             return new Range(source, from, target, targetHandle, to, Math.min(length, bytes));
         }
+
+        /**
+         * Leases and locks are taken in the order of the inode numbers. Otherwise two copies
+         * between the same files could wait for each other.
+         */
+        boolean isSourceFirst() {
+            return source.value() < target.value();
+        }
     }
 
     private record WholeChunks(Range range, long source, long target, int count) {}
@@ -107,7 +116,7 @@ final class CopyOperations {
      * steps, so no chunk of a shared device gets a writer before all are frozen.
      */
     void cloneFile(Call call, InodeId source, InodeId target) {
-
+        // These two leases need no order: the source is in a snapshot, or the target has no name.
         try (LeaseUse _ = writing(call, source);
                 LeaseUse _ = writing(call, target)) {
             long size = reader.underLease(call, source).size();
@@ -145,11 +154,8 @@ final class CopyOperations {
     /** The server refuses a clone while a chunk moves to another node. */
     private void cloneFrozen(Call call, WholeChunks chunks, long sectors) {
         for (int attempt = 0; attempt < MOVE_ATTEMPTS_MAX; attempt++) {
-            try (FileState from = states.locked(call, chunks.range.source);
-                    FileState to = states.locked(call, chunks.range.target)) {
-                if (cloneLocked(call, chunks, sectors, from, to) > 0) {
-                    return;
-                }
+            if (lockAndClone(call, chunks, sectors, () -> true) > 0) {
+                return;
             }
             Poll.pause(Duration.ofNanos(MOVE_PAUSE_NS));
         }
@@ -228,9 +234,7 @@ final class CopyOperations {
 
     /** Returns 0 when the bytes must be copied instead. */
     private long clone(Call call, Range range) {
-        // Take the leases, and later the locks, in the order of the inode numbers. Otherwise two
-        // copies between the same files could wait for each other.
-        boolean sourceFirst = range.source.value() < range.target.value();
+        boolean sourceFirst = range.isSourceFirst();
         try (LeaseUse _ = writing(call, sourceFirst ? range.source : range.target);
                 LeaseUse _ = writing(call, sourceFirst ? range.target : range.source)) {
             for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
@@ -244,7 +248,7 @@ final class CopyOperations {
                 }
                 try (Reservation room =
                         quotas.grow(call, range.target, range.to + chunks.range.length)) {
-                    long cloned = clone(call, chunks, sourceFirst);
+                    long cloned = clone(call, chunks);
                     if (cloned > 0) {
                         room.use();
                         return cloned;
@@ -297,20 +301,33 @@ final class CopyOperations {
     }
 
     /** Returns 0 when a program wrote meanwhile. */
-    private long clone(Call call, WholeChunks chunks, boolean sourceFirst) {
-        InodeId source = chunks.range.source;
-        InodeId target = chunks.range.target;
-        long sectors = data.freeze(source, chunks.source, chunks.source + chunks.count);
-        try (FileState first = states.locked(call, sourceFirst ? source : target)) {
-            try (FileState second = states.locked(call, sourceFirst ? target : source)) {
-                // From here on no local program can write either file.
-                FileState to = sourceFirst ? second : first;
-                FileState from = sourceFirst ? first : second;
-                boolean clean = !data.isDirty(source) && !data.isDirty(target);
-                return clean && chunks.equals(plan(chunks.range))
-                        ? cloneLocked(call, chunks, sectors, from, to)
-                        : 0;
-            }
+    private long clone(Call call, WholeChunks chunks) {
+        Range range = chunks.range;
+        long sectors = data.freeze(range.source, chunks.source, chunks.source + chunks.count);
+        return lockAndClone(
+                call,
+                chunks,
+                sectors,
+                () ->
+                        !data.isDirty(range.source)
+                                && !data.isDirty(range.target)
+                                && chunks.equals(plan(range)));
+    }
+
+    /**
+     * Returns the bytes cloned, or 0.
+     *
+     * @param mayClone asked with both files locked, when no local program can write them
+     */
+    private long lockAndClone(
+            Call call, WholeChunks chunks, long sectors, BooleanSupplier mayClone) {
+        Range range = chunks.range;
+        boolean sourceFirst = range.isSourceFirst();
+        try (FileState first = states.locked(call, sourceFirst ? range.source : range.target);
+                FileState second = states.locked(call, sourceFirst ? range.target : range.source)) {
+            FileState from = sourceFirst ? first : second;
+            FileState to = sourceFirst ? second : first;
+            return mayClone.getAsBoolean() ? cloneLocked(call, chunks, sectors, from, to) : 0;
         }
     }
 

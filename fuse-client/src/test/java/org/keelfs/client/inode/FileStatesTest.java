@@ -2,17 +2,20 @@ package org.keelfs.client.inode;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.TransferProgress;
+import org.keelfs.client.api.Call;
 import org.keelfs.model.Attributes;
+import org.keelfs.model.Caller;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 
-/** What fsync(2) has to tell. */
+/** What fsync(2) has to tell, and the order of the locks. */
 final class FileStatesTest {
     private static final InodeId FILE = new InodeId(7);
     private static final Attributes EMPTY =
@@ -46,6 +49,15 @@ final class FileStatesTest {
         states.ifPresent(FILE).lose();
         states.sweep();
         assertEquals(Optional.of(Errno.EIO), toldNow());
+    }
+
+    /** Otherwise a wrong order shows only in the rare run where another thread has the lock. */
+    @Test
+    void aCallChecksTheOrderOfAFreeLock() {
+        var call = new Call(Caller.ROOT, 1, 0, true);
+        try (FileState _ = states.locked(call, new InodeId(FILE.value() + 1))) {
+            assertThrows(AssertionError.class, () -> states.locked(call, FILE).close());
+        }
     }
 
     @Test
