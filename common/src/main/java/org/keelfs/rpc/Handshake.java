@@ -198,7 +198,11 @@ final class Handshake extends ChannelInboundHandlerAdapter {
             throw new GarbledFrameException("no handshake");
         }
         if (hello.getStatus() != RpcStatus.OK.ordinal()) {
-            fail(RpcStatus.REFUSED, PEER_REFUSES + FrameCodec.errorOf(hello));
+            String reason = FrameCodec.errorOf(hello);
+            // The limit ends by itself, so callers wait. With BUSY the peer would count as usable.
+            fail(
+                    reason.endsWith(Acceptor.AT_LIMIT) ? RpcStatus.UNREACHABLE : RpcStatus.REFUSED,
+                    PEER_REFUSES + reason);
         } else if (hello.getVersion() < OLDEST_VERSION) {
             fail(
                     RpcStatus.REFUSED,

@@ -339,8 +339,10 @@ final class PeerSlot {
             LOG.atLevel(level).log("cannot connect to {}: {}", peer(), reason);
         }
         int failures = lastFailure == null ? 1 : lastFailure.count + 1;
+        // A server at its connection limit pays a TLS handshake for each attempt.
+        boolean refused = status == RpcStatus.REFUSED || reason.startsWith(Handshake.PEER_REFUSES);
         long retryNs =
-                System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(backoffMs(failures, status));
+                System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(backoffMs(failures, refused));
         lastFailure = new Failure(failures, sinceNs, retryNs, status, reason, level);
         RpcCall call;
         while ((call = waiting.poll()) != null) {
@@ -358,8 +360,8 @@ final class PeerSlot {
     }
 
     /** Doubles with each failure up to the limit, with a jitter of half of it. */
-    private long backoffMs(int failures, RpcStatus status) {
-        int maxMs = status == RpcStatus.UNREACHABLE ? unreachableBackoffMs : config.backoffMaxMs();
+    private long backoffMs(int failures, boolean refused) {
+        int maxMs = refused ? config.backoffMaxMs() : unreachableBackoffMs;
         int doublings = Math.min(failures - 1, 20);
         long backoff = Math.min((long) config.backoffFirstMs() << doublings, maxMs);
         return backoff / 2 + ThreadLocalRandom.current().nextLong(backoff / 2 + 1);

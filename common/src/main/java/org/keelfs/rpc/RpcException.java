@@ -17,12 +17,6 @@ public final class RpcException extends RuntimeException {
         return status;
     }
 
-    /** Whether the peer has refused a connection at its connection limit. A later one may work. */
-    public boolean isConnectionLimit() {
-        return status == RpcStatus.REFUSED
-                && String.valueOf(getMessage()).contains(Acceptor.AT_LIMIT);
-    }
-
     /**
      * Whether the peer has refused a TCP connection because the caller's certificate is revoked.
      */

@@ -353,6 +353,78 @@ class BadPeerTest {
                                         == 1);
     }
 
+    /** After REFUSED a mount gives errors to its programs. The limit is a reason to wait. */
+    @Test
+    void aServerAtItsConnectionLimitIsUnreachableUntilItHasRoom() throws Exception {
+        startSmall();
+        RpcClient first = good;
+        for (int connections = 0; connections < 4; connections++) {
+            callGood();
+            good = near.connect("127.0.0.1", server.address().getPort(), Role.METADATA, 1);
+        }
+
+        var failure =
+                assertInstanceOf(
+                        RpcException.class,
+                        assertThrows(AssertionError.class, this::callGood).getCause());
+
+        assertEquals(RpcStatus.UNREACHABLE, failure.status());
+        assertTrue(
+                String.valueOf(failure.getMessage()).contains("too many connections"),
+                failure.getMessage());
+        first.close();
+        await().untilAsserted(this::callGood);
+    }
+
+    /** Each attempt costs such a server a TLS handshake. */
+    @Test
+    void attemptsBackOffFromAServerAtItsConnectionLimit() throws Exception {
+        var refusal =
+                RpcHeader.newBuilder()
+                        .setKind(RpcHeader.Kind.HELLO)
+                        .setStatus(RpcStatus.REFUSED.ordinal())
+                        .setError("client1 has too many connections to this server");
+        try (var tcp = new RpcTransport(client, RpcConfig.DEFAULT);
+                var listener =
+                        context(metadata)
+                                .getServerSocketFactory()
+                                .createServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            var loop = tcp.leaderLoop();
+            var slot =
+                    new PeerSlot(
+                            tcp,
+                            loop,
+                            "127.0.0.1",
+                            listener.getLocalPort(),
+                            ExpectedPeer.any(Role.METADATA),
+                            RpcTransport::takeNoCall,
+                            1);
+            Runnable call =
+                    () -> {
+                        var _ =
+                                slot.call(
+                                        RpcMethod.STATFS,
+                                        StatfsRequest.getDefaultInstance(),
+                                        List.of(),
+                                        TIMEOUT_MS,
+                                        _ -> {});
+                    };
+            var _ = loop.scheduleWithFixedDelay(call, 0, 5, TimeUnit.MILLISECONDS);
+            long refusedNs = 0;
+            for (int attempt = 0; attempt < 4; attempt++) {
+                try (var other = (SSLSocket) listener.accept()) {
+                    var _ = receive(other);
+                    refusedNs = System.nanoTime();
+                    send(other, frame(refusal.build()));
+                    assertEnds(other);
+                }
+            }
+            listener.accept().close();
+            long pauseMs = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - refusedNs);
+            assertTrue(pauseMs >= 4L * RpcConfig.DEFAULT.backoffFirstMs(), pauseMs + " ms");
+        }
+    }
+
     @Test
     void waitingCallsOfOneCertificateHaveALimitOverAllConnections() throws Exception {
         startSmall();

@@ -63,7 +63,7 @@ public final class ExitCode {
             case OverlappingFileLockException _ -> IN_USE;
             case RpcException e ->
                     switch (e.status()) {
-                        case REFUSED -> e.isConnectionLimit() ? UNREACHABLE : REFUSED;
+                        case REFUSED -> REFUSED;
                         case UNREACHABLE, DEADLINE, NOT_LEADER, BUSY, CANCELLED -> UNREACHABLE;
                         default -> FAILURE;
                     };

@@ -37,7 +37,7 @@ final class NewServerTest {
     @ParameterizedTest
     @CsvSource({
         "REFUSED, the peer refuses: its certificate is revoked, 5, true",
-        "REFUSED, the peer refuses: metadata2 has too many connections to this server, 7, false",
+        "UNREACHABLE, the peer refuses: m2 has too many connections to this server, 7, false",
         "REFUSED, the peer refuses: its protocol version 11 is too old, 5, false",
         "UNREACHABLE, no route to host, 7, false"
     })
