@@ -6,11 +6,14 @@ import java.lang.module.ModuleDescriptor;
 public final class Release {
     public static final String VERSION = "0.2.0";
 
+    /** The first release. Its servers send no version. */
+    public static final String FIRST = "0.1.0";
+
     private Release() {}
 
     /** The version that a server has sent. Release 0.1.0 sends none. */
     public static String reported(String version) {
-        return version.isEmpty() ? "0.1.0" : version;
+        return version.isEmpty() ? FIRST : version;
     }
 
     /** Whether this is a version, and earlier than that of this program. */

@@ -214,7 +214,7 @@ final class MoveDriver {
         }
         // Release 0.1.0 answers without reading. Such a node may have been down when the change was
         // ordered.
-        if (Release.isOlder(release)) {
+        if (release.equals(Release.FIRST)) {
             return CompletableFuture.failedFuture(
                     new FsException(Errno.EAGAIN, "first upgrade " + NodeNames.in(nodes).of(node)));
         }

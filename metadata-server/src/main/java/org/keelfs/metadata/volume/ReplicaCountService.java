@@ -67,7 +67,7 @@ public record ReplicaCountService(ServiceContext context, NodeTable nodes, LogMa
                 replicas >= volume.replicas()
                         || nodes.all().stream()
                                 .filter(node -> !node.row().gone())
-                                .noneMatch(node -> Release.isOlder(node.report().release())),
+                                .noneMatch(node -> node.report().release().equals(Release.FIRST)),
                 Errno.EAGAIN,
                 "first upgrade all storage nodes");
         if (replicas > volume.replicas()) {
