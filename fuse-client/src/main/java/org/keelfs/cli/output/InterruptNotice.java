@@ -17,6 +17,15 @@ public final class InterruptNotice implements AutoCloseable {
         Runtime.getRuntime().addShutdownHook(new Thread(() -> onExit(message, grace)));
     }
 
+    /** Whether a signal ends the process. A shutdown hook then closes the session. */
+    public static boolean isEnding() {
+        try {
+            return Runtime.getRuntime().removeShutdownHook(Thread.currentThread());
+        } catch (IllegalStateException _) {
+            return true;
+        }
+    }
+
     private void onExit(String message, Duration grace) {
         if (!closed.isDone()) {
             new TerminalLine().show("");

@@ -15,6 +15,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.Poll;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.InterruptNotice;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.session.VolumePath;
 import org.keelfs.cli.session.VolumeSession;
@@ -77,7 +78,7 @@ public final class WatchCommand implements Callable<Integer> {
                 }
             }
         } catch (RuntimeException e) {
-            if (!isEnding()) {
+            if (!InterruptNotice.isEnding()) {
                 throw e;
             }
         }
@@ -95,7 +96,8 @@ public final class WatchCommand implements Callable<Integer> {
                 }
                 warned = false;
             } catch (FsException e) {
-                if (isEnding() || (e.errno() != Errno.EIO && e.errno() != Errno.ETIMEDOUT)) {
+                if (InterruptNotice.isEnding()
+                        || (e.errno() != Errno.EIO && e.errno() != Errno.ETIMEDOUT)) {
                     throw e;
                 }
                 if (!warned) {
@@ -104,15 +106,6 @@ public final class WatchCommand implements Callable<Integer> {
                 warned = true;
             }
             Poll.pause(Duration.ofNanos(POLL_NS));
-        }
-    }
-
-    /** Whether a signal ends the process. A shutdown hook then closes the session. */
-    private static boolean isEnding() {
-        try {
-            return Runtime.getRuntime().removeShutdownHook(Thread.currentThread());
-        } catch (IllegalStateException _) {
-            return true;
         }
     }
 

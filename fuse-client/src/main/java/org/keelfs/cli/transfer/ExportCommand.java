@@ -10,7 +10,6 @@ import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.TerminalLine;
 import org.keelfs.cli.session.VolumeSession;
 import org.keelfs.client.transfer.SnapshotExport;
-import org.keelfs.client.transfer.TransferReport;
 import org.keelfs.client.volume.Volume;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -49,9 +48,7 @@ public final class ExportCommand implements Callable<Integer> {
                             session.fileSystem(),
                             session.call(),
                             name,
-                            new TransferReport(
-                                    line -> System.err.println("keelfs export: " + line),
-                                    new TerminalLine()),
+                            TerminalReports.of("export"),
                             Executors::newVirtualThreadPerTaskExecutor);
             if (since == null) {
                 export.writeTo(out);

@@ -14,7 +14,6 @@ import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.TerminalLine;
 import org.keelfs.cli.session.VolumePath;
 import org.keelfs.cli.session.VolumeSession;
-import org.keelfs.client.transfer.TransferReport;
 import org.keelfs.client.transfer.TreeImport;
 import org.keelfs.client.volume.Volume;
 import org.keelfs.client.volume.VolumeFiles;
@@ -85,9 +84,7 @@ public final class ImportCommand implements Callable<Integer> {
                             session.call(),
                             to,
                             session::sync,
-                            new TransferReport(
-                                    line -> System.err.println("keelfs import: " + line),
-                                    new TerminalLine()),
+                            TerminalReports.of("import"),
                             ImportCommand::workers);
             if (isDirectory) {
                 run.fromDirectory(path);

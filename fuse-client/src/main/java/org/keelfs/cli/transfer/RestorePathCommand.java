@@ -28,7 +28,6 @@ import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.InterruptNotice;
-import org.keelfs.cli.output.TerminalLine;
 import org.keelfs.cli.session.VolumePath;
 import org.keelfs.cli.session.VolumeSession;
 import org.keelfs.client.mount.VolumeSnapshots;
@@ -97,19 +96,29 @@ public final class RestorePathCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
+        try {
+            run();
+            return ExitCode.OK;
+        } catch (RuntimeException e) {
+            if (InterruptNotice.isEnding()) {
+                return ExitCode.FAILURE; // The process ends with the code of the signal.
+            }
+            throw e;
+        }
+    }
+
+    private void run() throws IOException {
         VolumePath source = VolumePath.parse(path);
         VolumePath target = to == null ? source : VolumePath.parse(to);
         if (!Objects.equals(source.mount(), target.mount())) {
             throw new CliException(
                     ExitCode.USAGE,
-                    "both paths must be on the same mount, or both be paths in the volume");
+                    "both paths must be on the same mount, or both be paths in the volume; for another place, copy from .snapshots");
         }
         if (Stream.of(source, target).anyMatch(each -> each.names().indexOf(Name.SNAPSHOTS) == 0)) {
             throw new CliException(ExitCode.USAGE, "give the path without .snapshots/NAME");
         }
-        var report =
-                new TransferReport(
-                        line -> System.err.println("keelfs restore: " + line), new TerminalLine());
+        var report = TerminalReports.of("restore");
         try (var session = options.of(source).open("(restore)", Volume.SETTINGS)) {
             ListSnapshotsReply snapshots = session.snapshots().list(false);
             SnapshotValue snapshot = VolumeSnapshots.named(snapshots, from);
@@ -139,16 +148,16 @@ public final class RestorePathCommand implements Callable<Integer> {
             }
         }
         report.requireComplete();
-        return ExitCode.OK;
     }
 
     private void restore(
             VolumeSession session, Volume old, RestoreOptions order, TransferReport report) {
+        String advice =
+                "run the command again to finish the restore"
+                        + (order.undo() == null ? "" : "; the undo above is for both runs");
         var restore = new TreeRestore(session.stack(), old, order, report, workers());
         try (restore;
-                var _ =
-                        new InterruptNotice(
-                                "run the command again to finish the restore", Duration.ZERO)) {
+                var _ = new InterruptNotice(advice, Duration.ZERO)) {
             restore.run();
         } finally {
             report.end();

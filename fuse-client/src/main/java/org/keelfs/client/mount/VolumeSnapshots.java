@@ -143,7 +143,12 @@ public final class VolumeSnapshots {
                 .filter(each -> !each.getDeleting() && each.getName().equals(name))
                 .findAny()
                 .orElseThrow(
-                        () -> new FsException(Errno.ENOENT, "there is no snapshot '" + name + "'"));
+                        () ->
+                                new FsException(
+                                        Errno.ENOENT,
+                                        "there is no snapshot '"
+                                                + name
+                                                + "' (see keelfs snapshot list)"));
     }
 
     private <Q extends Message, R extends Message> R callOrThrow(Rpc<Q, R> rpc, Q request) {

@@ -1,6 +1,7 @@
 package org.keelfs.client.transfer;
 
 import java.util.HexFormat;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
@@ -20,6 +21,7 @@ import org.keelfs.model.Attributes;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.namespace.DeviceNames;
 import org.keelfs.namespace.Modes;
 import org.keelfs.namespace.RenameCommand;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
@@ -37,6 +39,9 @@ final class FileRestore {
      * bytes.
      */
     private static final int COMPARED_BYTES_MAX = 1 << 20;
+
+    /** Begins the name of a file that is not complete yet. */
+    static final String TEMPORARY_PREFIX = ".keelfs-restore-";
 
     private final ClientStack client;
     private final Volume tree;
@@ -130,7 +135,7 @@ final class FileRestore {
         boolean clones = order.overwrites() && !now.isSharedDevice();
         if (!comparison.hasSameContents(old, now, clones ? COMPARED_BYTES_MAX : Long.MAX_VALUE)) {
             if (sameInode) {
-                requireMayOverwrite(now);
+                requireMayOverwrite(now, path);
                 overwrite(old, now, path);
             }
             return sameInode;
@@ -146,7 +151,7 @@ final class FileRestore {
         if (!sameInode && now.linkCount() > 1) {
             return false;
         }
-        requireMayOverwrite(now);
+        requireMayOverwrite(now, path);
         setAttributesIfOwner(old, now.inode(), path);
         return true;
     }
@@ -155,18 +160,25 @@ final class FileRestore {
      * Throws unless a name of this file may go. A kept inode has another name, and this restore may
      * have changed it.
      */
-    void requireMayRemove(Attributes now) {
+    void requireMayRemove(Attributes now, EntryPath path) {
         if (!order.overwrites() || !kept.contains(now.inode())) {
-            requireMayOverwrite(now);
+            requireMayOverwrite(now, path);
         }
     }
 
     /** Throws unless the snapshot for the undo has this file, or the caller does without one. */
-    private void requireMayOverwrite(Attributes now) {
+    private void requireMayOverwrite(Attributes now, EntryPath path) {
         FsException.require(
                 order.overwrites(), Errno.EEXIST, "it exists and differs; --force overwrites it");
         FsException.require(
                 !now.isSharedDevice(), Errno.EPERM, "a shared block device is left as it is");
+        if (now.isRegular() && path.parent().raw().equals(DeviceNames.DIRECTORY)) {
+            List<String> users = client.devices(call).users(now.inode());
+            FsException.require(
+                    users.isEmpty(),
+                    Errno.EPERM,
+                    "it is in use by " + String.join(", ", users) + ", and is left as it is");
+        }
         if (order.undo() instanceof SnapshotValue undo) {
             Attributes saved = in(undo, now);
             boolean held =
@@ -213,11 +225,11 @@ final class FileRestore {
      */
     private InodeId replace(LiveName name, @Nullable Attributes now, Function<Name, InodeId> make) {
         if (now != null) {
-            requireMayRemove(now);
+            requireMayRemove(now, name.path());
         }
         Name temporary =
                 Name.of(
-                        ".keelfs-restore-"
+                        TEMPORARY_PREFIX
                                 + HexFormat.of()
                                         .formatHex(
                                                 Sha256.begin().digest(name.path().name().bytes()),
@@ -230,7 +242,7 @@ final class FileRestore {
             InodeId made = make.apply(temporary);
             Attributes victim = now == null ? null : find(name);
             if (victim != null) {
-                requireMayRemove(victim);
+                requireMayRemove(victim, name.path());
             }
             if (victim != null && victim.isDirectory()) {
                 files.removeDirectory(call, name.parent(), name.path().name());

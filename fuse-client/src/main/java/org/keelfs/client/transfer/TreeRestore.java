@@ -172,7 +172,7 @@ public final class TreeRestore implements AutoCloseable {
             report.onCopied(1, 0);
             live.files().access(live.call(), then.inode(), Modes.READ | Modes.EXECUTE);
             if (now != null && !now.isDirectory()) {
-                files.requireMayRemove(now);
+                files.requireMayRemove(now, name.path());
                 live.remove(name.parent(), name.path().name(), false);
             }
             enter(
@@ -246,7 +246,7 @@ public final class TreeRestore implements AutoCloseable {
                     name.path(),
                     () -> {
                         if (files.find(name) instanceof Attributes now) {
-                            files.requireMayRemove(now);
+                            files.requireMayRemove(now, name.path());
                             if (now.isDirectory()) {
                                 emptied.push(name);
                                 forEachName(
@@ -268,7 +268,9 @@ public final class TreeRestore implements AutoCloseable {
 
     private void unlink(LiveName name, boolean isDirectory) {
         live.remove(name.parent(), name.path().name(), isDirectory);
-        removed++;
+        if (!name.path().name().toString().startsWith(FileRestore.TEMPORARY_PREFIX)) {
+            removed++;
+        }
     }
 
     /** The number of files and directories that were removed because the snapshot lacks them. */

@@ -78,6 +78,35 @@ final class BackupToolsTest {
     }
 
     @Test
+    void restoreLeavesABlockDeviceInUse() {
+        run(
+                """
+                admin block create $N --size 1M; admin snapshot create $N
+                serve $N; qemu-io -f raw -c 'write -P 7 0 64k' $(<uri)
+                exits 1 admin restore block-devices/$N --from $N; says 'is in use by .*left as it is'
+                qemu-io -f raw -c 'read -P 7 0 64k' $(<uri); kill $server; wait $server || true
+                admin block create newer --size 1M; serve newer
+                exits 1 admin restore block-devices --from $N; says 'newer: .*is in use by'
+                cmp -n 1M $D/mnt1/block-devices/$N /dev/zero; [ -e $D/mnt1/block-devices/newer ]
+                kill $server; wait $server || true
+                """);
+    }
+
+    @Test
+    void anInterruptedRestoreEndsWithItsAdvice() {
+        run(
+                """
+                for f in $(seq 1000 1999); do echo $f >$A/$f; done; admin snapshot create $N; rm $A/*
+                $KEELFS restore $A --from $N --dir $D >printed 2>said & restore=$!
+                await '[ -n "$(ls $B)" ]'; kill $restore; wait $restore || true
+                is "$(<said)" "interrupted: run the command again to finish the restore; the undo above is for both runs"
+                touch $A/.keelfs-restore-$(printf 1999 | sha256sum | head -c 32)
+                exits 0 admin restore $A --from $N; is "$(grep Removed said)" ''
+                diff -r $D/mnt1/.snapshots/$N/$N $A
+                """);
+    }
+
+    @Test
     void aQuotaKeepsItsOtherLimitAndAFailedPutLeavesNothing() {
         run(
                 """
