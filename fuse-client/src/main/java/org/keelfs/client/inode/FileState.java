@@ -246,7 +246,12 @@ public final class FileState implements AutoCloseable {
         }
     }
 
-    /** Waits until such a batch has arrived, so that the next command on the inode follows it. */
+    /**
+     * Waits until such a batch has arrived, so that the next command on the inode follows it.
+     * Releases this lock meanwhile. The sender needs the lock of each file in its batch. So the
+     * caller may hold the lock of another file only if that file has a lower number and is not
+     * being sent.
+     */
     public void awaitSent() {
         while (sending) {
             sent.awaitUninterruptibly();

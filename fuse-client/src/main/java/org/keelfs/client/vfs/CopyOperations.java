@@ -323,12 +323,19 @@ final class CopyOperations {
             Call call, WholeChunks chunks, long sectors, BooleanSupplier mayClone) {
         Range range = chunks.range;
         boolean sourceFirst = range.isSourceFirst();
-        try (FileState first = states.locked(call, sourceFirst ? range.source : range.target);
-                FileState second = states.locked(call, sourceFirst ? range.target : range.source)) {
+        try (FileState first = lockedAndSent(call, sourceFirst ? range.source : range.target);
+                FileState second = lockedAndSent(call, sourceFirst ? range.target : range.source)) {
             FileState from = sourceFirst ? first : second;
             FileState to = sourceFirst ? second : first;
             return mayClone.getAsBoolean() ? cloneLocked(call, chunks, sectors, from, to) : 0;
         }
+    }
+
+    /** No write-back of the file is under way, and none can begin until the state is closed. */
+    private FileState lockedAndSent(Call call, InodeId inode) {
+        FileState state = states.locked(call, inode);
+        state.awaitSent();
+        return state;
     }
 
     private long cloneLocked(
