@@ -420,7 +420,7 @@ public record ClusterHealth(StatusReply status) {
         String mount = node.getCutOffMount().isEmpty() ? "a mount" : node.getCutOffMount();
         String from = mounts > 1 ? "%s and %d more".formatted(mount, mounts - 1) : mount;
         String text =
-                "%s cannot be reached at %s:%d from %s: check the firewall and the address"
+                "%s cannot be reached at %s:%d from %s: check the firewall, the address and the log of the node"
                         .formatted(
                                 name,
                                 node.getHost(),

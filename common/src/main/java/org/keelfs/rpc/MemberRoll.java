@@ -11,6 +11,9 @@ final class MemberRoll {
     private final List<RpcException> refusals = new ArrayList<>();
     private int failed;
 
+    /** The message of a server at its connection limit. That server may be the leader. */
+    private @Nullable String limit;
+
     /**
      * @param failure of the last question; null after an answer, or while the first one is open
      */
@@ -20,6 +23,8 @@ final class MemberRoll {
             failed++;
             if (failure.status() == RpcStatus.REFUSED) {
                 refusals.add(failure);
+            } else if (String.valueOf(failure.getMessage()).contains(Acceptor.AT_LIMIT)) {
+                limit = failure.getMessage();
             }
         }
     }
@@ -41,11 +46,11 @@ final class MemberRoll {
     /** One line for people. */
     @Override
     public String toString() {
-        var line =
-                new StringBuilder(
-                        lacksMajority()
-                                ? "no majority of the metadata servers answers"
-                                : "no metadata server leads");
+        String problem =
+                lacksMajority()
+                        ? "no majority of the metadata servers answers"
+                        : "no metadata server leads";
+        var line = new StringBuilder(limit == null ? problem : limit);
         if (!answering.isEmpty()) {
             line.append("; answering: ").append(String.join(", ", answering));
         }
