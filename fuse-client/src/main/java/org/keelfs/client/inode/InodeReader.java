@@ -71,6 +71,11 @@ public final class InodeReader {
         return use(inode, least, () -> kernelIo);
     }
 
+    /** The same if the mount holds the lease, else null. Never waits. */
+    public @Nullable LeaseUse tryUse(InodeId inode, LeaseMode least) {
+        return leases.tryUse(inode, needed(inode, least), false);
+    }
+
     /** {@link Leases#use}. Waits. */
     public LeaseUse use(InodeId inode, LeaseMode least, BooleanSupplier kernelIo) {
         return leases.use(inode, () -> needed(inode, least), kernelIo, this::onAcquired);

@@ -5,6 +5,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Poll;
@@ -46,6 +47,9 @@ final class CopyOperations {
     /** Attempts to clone while other local programs write. Then the bytes are copied. */
     private static final int ATTEMPTS_MAX = 3;
 
+    /** Attempts to have both leases at once. Two are enough unless other mounts use both files. */
+    private static final int LEASE_ATTEMPTS_MAX = 16;
+
     /** Attempts to clone a whole file while chunks are healed, and the pause between them. */
     private static final int MOVE_ATTEMPTS_MAX = 200;
 
@@ -65,14 +69,6 @@ final class CopyOperations {
             InodeId source, long from, InodeId target, long targetHandle, long to, long length) {
         Range first(long bytes) {
             return new Range(source, from, target, targetHandle, to, Math.min(length, bytes));
-        }
-
-        /**
-         * Leases and locks are taken in the order of the inode numbers. Otherwise two copies
-         * between the same files could wait for each other.
-         */
-        boolean isSourceFirst() {
-            return source.value() < target.value();
         }
     }
 
@@ -116,9 +112,8 @@ final class CopyOperations {
      * steps, so no chunk of a shared device gets a writer before all are frozen.
      */
     void cloneFile(Call call, InodeId source, InodeId target) {
-        // These two leases need no order: the source is in a snapshot, or the target has no name.
-        try (LeaseUse _ = writing(call, source);
-                LeaseUse _ = writing(call, target)) {
+        try (LeaseUse both = writingBoth(call, source, target)) {
+            FsException.require(both != null, Errno.EBUSY, "other hosts use it: try again later");
             long size = reader.underLease(call, source).size();
             for (Frozen part : freeze(source, size)) {
                 long from = part.first * chunkBytes;
@@ -234,9 +229,10 @@ final class CopyOperations {
 
     /** Returns 0 when the bytes must be copied instead. */
     private long clone(Call call, Range range) {
-        boolean sourceFirst = range.isSourceFirst();
-        try (LeaseUse _ = writing(call, sourceFirst ? range.source : range.target);
-                LeaseUse _ = writing(call, sourceFirst ? range.target : range.source)) {
+        try (LeaseUse both = writingBoth(call, range.source, range.target)) {
+            if (both == null) {
+                return 0;
+            }
             for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
                 data.flush(range.source);
                 data.flush(range.target);
@@ -263,13 +259,37 @@ final class CopyOperations {
      * The source needs WRITE too. Under READ the command would wait behind the requests of other
      * mounts, which wait for this very lease. No command waits for the file of a snapshot.
      */
+    private static LeaseMode modeFor(InodeId inode) {
+        return inode.isInSnapshot() ? LeaseMode.READ : LeaseMode.WRITE;
+    }
+
     private LeaseUse writing(Call call, InodeId inode) {
-        return reader.use(
-                call, inode, inode.isInSnapshot() ? LeaseMode.READ : LeaseMode.WRITE, false);
+        return reader.use(call, inode, modeFor(inode), false);
+    }
+
+    /**
+     * Uses two leases, but never one while it waits for the other. That request could queue behind
+     * a rename of another mount, which waits for the first lease. Null: other mounts took one of
+     * the leases each time.
+     */
+    private @Nullable LeaseUse writingBoth(Call call, InodeId source, InodeId target) {
+        for (int attempt = 0; attempt < LEASE_ATTEMPTS_MAX; attempt++) {
+            InodeId awaited = attempt % 2 == 0 ? source : target;
+            InodeId other = attempt % 2 == 0 ? target : source;
+            LeaseUse first = writing(call, awaited);
+            if (reader.tryUse(other, modeFor(other)) instanceof LeaseUse second) {
+                return () -> {
+                    second.close();
+                    first.close();
+                };
+            }
+            first.close();
+        }
+        return null;
     }
 
     /** Whole chunks, and the source's last part if it becomes the target's end. Null for none. */
-    private @org.jspecify.annotations.Nullable WholeChunks plan(Range range) {
+    private @Nullable WholeChunks plan(Range range) {
         long size = sizeOf(range.source);
         long bytes = Math.min(range.length, size - range.from);
         bytes = Math.min(bytes, (long) CloneCommand.COUNT_MAX * chunkBytes);
@@ -322,7 +342,8 @@ final class CopyOperations {
     private long lockAndClone(
             Call call, WholeChunks chunks, long sectors, BooleanSupplier mayClone) {
         Range range = chunks.range;
-        boolean sourceFirst = range.isSourceFirst();
+        // In any other order, two copies between the same files could wait for each other.
+        boolean sourceFirst = range.source.value() < range.target.value();
         try (FileState first = lockedAndSent(call, sourceFirst ? range.source : range.target);
                 FileState second = lockedAndSent(call, sourceFirst ? range.target : range.source)) {
             FileState from = sourceFirst ? first : second;

@@ -2,29 +2,45 @@ package org.keelfs.client.vfs;
 
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.keelfs.client.vfs.OneMount.CALL;
 
 import com.google.protobuf.MessageLite;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.client.api.Created;
 import org.keelfs.client.api.OpenFlags;
+import org.keelfs.client.meta.Replies;
 import org.keelfs.client.namespace.OneMountServer;
+import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
+import org.keelfs.wire.AttributesCodec;
+import org.keelfs.wire.proto.MetadataProto;
+import org.keelfs.wire.proto.MetadataProto.AcquireLeaseReply;
+import org.keelfs.wire.proto.MetadataProto.AcquireLeaseRequest;
+import org.keelfs.wire.proto.MetadataProto.LeaseGrant;
+import org.keelfs.wire.proto.MetadataProto.ReturnLeaseReply;
 
-/** A clone locks two files. {@link org.keelfs.base.RankedLock} throws at a wrong order. */
+/**
+ * A clone needs the leases and the locks of two files. {@link org.keelfs.base.RankedLock} throws at
+ * a wrong order.
+ */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 @ParameterizedClass
 @CsvSource({"true, true", "true, false", "false, true", "false, false"})
@@ -33,12 +49,12 @@ final class CloneLockOrderTest {
 
     private final OneMountServer server = new OneMountServer();
     private final OneMount mount =
-            new OneMount(
-                    this::call,
-                    OneMount.answering((method, _) -> method.equals("write") ? true : null));
+            new OneMount(this::call, OneMount.answering(CloneLockOrderTest::zeros));
     private final boolean wholeFile;
     private final Created source;
     private final Created target;
+    private final Map<InodeId, Long> generations = new HashMap<>();
+    private int renames;
 
     /** Commands reach the server when this is complete. */
     private volatile CompletableFuture<Void> delivery = CompletableFuture.completedFuture(null);
@@ -48,6 +64,7 @@ final class CloneLockOrderTest {
         this.wholeFile = wholeFile;
         Created lower = create("lower");
         Created higher = create("higher");
+        generations.putAll(Map.of(inode(lower), 101L, inode(higher), 102L));
         source = targetIsLower ? higher : lower;
         target = targetIsLower ? lower : higher;
         write(source, CHUNK_BYTES);
@@ -81,11 +98,72 @@ final class CloneLockOrderTest {
         assertEquals(CHUNK_BYTES, server.attributes(inode(target)).size());
     }
 
+    @Test
+    void oneLeaseGoesBackWhileTheCloneWaitsForTheOther() {
+        recall(inode(source));
+        recall(inode(target));
+        renames = 2;
+
+        cloneSource();
+
+        assertEquals(CHUNK_BYTES, server.attributes(inode(target)).size());
+    }
+
+    @Test
+    void aCloneEndsAlthoughItNeverHasBothLeases() {
+        recall(inode(target));
+        renames = Integer.MAX_VALUE;
+
+        if (wholeFile) {
+            assertEquals(Errno.EBUSY, assertThrows(FsException.class, this::cloneSource).errno());
+        } else {
+            cloneSource();
+            assertEquals(
+                    CHUNK_BYTES, mount.vfs.getAttributes(CALL, inode(target)).attributes().size());
+        }
+    }
+
     private CompletableFuture<RpcReply> call(
             RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
-        return method == RpcMethod.SUBMIT
-                ? delivery.thenCompose(_ -> server.call(method, body, payload, timeoutMs))
-                : server.call(method, body, payload, timeoutMs);
+        return switch (method) {
+            case SUBMIT -> delivery.thenCompose(_ -> server.call(method, body, payload, timeoutMs));
+            case RETURN_LEASE -> Replies.of(ReturnLeaseReply.getDefaultInstance());
+            case ACQUIRE_LEASE -> grant(new InodeId(((AcquireLeaseRequest) body).getInode()));
+            default -> server.call(method, body, payload, timeoutMs);
+        };
+    }
+
+    /** While renames are left, a request waits behind one, which recalls the other file. */
+    private CompletableFuture<RpcReply> grant(InodeId file) {
+        InodeId other = inode(file.equals(inode(source)) ? target : source);
+        if (mount.leases.holds(other, LeaseMode.WRITE) && renames-- > 0) {
+            recall(other);
+        }
+        long generation = generations.merge(file, 10L, Long::sum);
+        return Replies.of(
+                AcquireLeaseReply.newBuilder()
+                        .setInode(AttributesCodec.encode(server.attributes(file)))
+                        .setLease(
+                                LeaseGrant.newBuilder()
+                                        .setInode(file.value())
+                                        .setMode(MetadataProto.LeaseMode.WRITE)
+                                        .setGeneration(generation))
+                        .build());
+    }
+
+    private void recall(InodeId file) {
+        mount.vfs.leaseReturns().onRecalls(Replies.recall(file, generations.get(file)));
+        await("the return of the lease")
+                .pollInterval(Duration.ofMillis(5))
+                .until(() -> !mount.leases.holds(file, LeaseMode.READ));
+    }
+
+    private static Object zeros(String method, Object[] arguments) {
+        if (method.equals("read") && arguments[2] instanceof ByteBuffer buffer) {
+            buffer.position(buffer.limit());
+            return true;
+        }
+        return method.equals("write") ? true : null;
     }
 
     private void cloneSource() {
