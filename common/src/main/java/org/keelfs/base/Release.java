@@ -4,7 +4,7 @@ import java.lang.module.ModuleDescriptor;
 
 /** The version of this program. */
 public final class Release {
-    public static final String VERSION = "0.2.0";
+    public static final String VERSION = "0.3.0-SNAPSHOT";
 
     /** The first release. Its servers send no version. */
     public static final String FIRST = "0.1.0";
