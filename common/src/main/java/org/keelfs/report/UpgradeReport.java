@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.keelfs.base.Printable;
 import org.keelfs.base.Release;
+import org.keelfs.schema.MetadataFormat;
 import org.keelfs.wire.proto.MetadataProto.MemberStatus;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
@@ -14,30 +15,18 @@ import org.keelfs.wire.proto.MetadataProto.StatusReply;
  *
  * @param kind metadata-server, storage-node or mount
  * @param names of the processes; of mounts at most those that the status lists
- * @param waiting the features that wait for them
+ * @param waiting the features that wait for them, if any
  * @param summary all of this in one line
  */
 public record UpgradeReport(String kind, List<String> names, List<String> waiting, String summary) {
     private static final int NAMES_MAX = 5;
 
+    // The features of this release that need upgraded processes. A list may be empty.
     private static final List<String> WAITING_FOR_SERVERS =
-            List.of(
-                    "suspension of unreachable mounts",
-                    "encrypted and exact backups",
-                    "volume set --replicas",
-                    "the security fixes");
-    private static final List<String> WAITING_FOR_NODES =
-            List.of(
-                    "relayed writes",
-                    "fewer replicas",
-                    "catch-up in the background",
-                    "comparison of bytes by fsck --deep");
+            List.of("separate conflict detection for file contents and attributes");
+    private static final List<String> WAITING_FOR_NODES = List.of();
     private static final List<String> WAITING_FOR_MOUNTS =
-            List.of(
-                    "waiting through outages",
-                    "suspension",
-                    "refusal of revoked nodes",
-                    "keelfs sync and trace");
+            List.of("protection of other hosts' work after a suspension");
 
     /** One report for each kind with old processes. Empty when the upgrade is finished. */
     public static List<UpgradeReport> of(StatusReply status) {
@@ -49,7 +38,8 @@ public record UpgradeReport(String kind, List<String> names, List<String> waitin
                                 each ->
                                         Release.isOlder(each.getRelease())
                                                 || (each.getRelease().isEmpty()
-                                                        && status.getFormat() == 0))
+                                                        && status.getFormat()
+                                                                < MetadataFormat.NEWEST))
                         .map(each -> each.getMember().getName())
                         .toList();
         List<String> oldLeader =
@@ -73,11 +63,7 @@ public record UpgradeReport(String kind, List<String> names, List<String> waitin
                         .map(NodeStatus::getName)
                         .sorted()
                         .toList();
-        var waiting = new ArrayList<>(WAITING_FOR_NODES);
-        if (2 * nodes.size() >= status.getNodesCount()) {
-            waiting.addFirst("exact backups");
-        }
-        all.add(of("storage-node", nodes, "", waiting));
+        all.add(of("storage-node", nodes, "", WAITING_FOR_NODES));
         all.add(
                 of(
                         "mount",
@@ -94,7 +80,7 @@ public record UpgradeReport(String kind, List<String> names, List<String> waitin
     private static UpgradeReport of(
             String kind, List<String> names, String remark, List<String> waiting) {
         String summary =
-                "not upgraded yet: %s%s %s%s%s. Features that wait: %s"
+                "not upgraded yet: %s%s %s%s%s.%s"
                         .formatted(
                                 kind.replace('-', ' '),
                                 names.size() == 1 ? "" : "s",
@@ -104,7 +90,9 @@ public record UpgradeReport(String kind, List<String> names, List<String> waitin
                                         ? " and %d more".formatted(names.size() - NAMES_MAX)
                                         : "",
                                 remark,
-                                String.join(", ", waiting));
+                                waiting.isEmpty()
+                                        ? ""
+                                        : " Features that wait: " + String.join(", ", waiting));
         return new UpgradeReport(kind, names, waiting, Printable.of(summary));
     }
 

@@ -33,12 +33,12 @@ import org.keelfs.wire.proto.RpcProto.RpcHeader;
  */
 final class Handshake extends ChannelInboundHandlerAdapter {
     /** Version of the protocol. A release that changes a message or a call raises this number. */
-    static final int VERSION = 13;
+    static final int VERSION = 14;
 
     /**
      * The oldest version that this build works with: that of the release before, if there is one.
      */
-    static final int OLDEST_VERSION = 12;
+    static final int OLDEST_VERSION = 13;
 
     /** Precedes the reason that the peer has sent. */
     static final String PEER_REFUSES = "the peer refuses: ";

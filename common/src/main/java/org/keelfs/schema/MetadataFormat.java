@@ -1,19 +1,37 @@
 package org.keelfs.schema;
 
-/** The one switch for rows that the last release would misread (docs/design/releases.md). */
+/**
+ * The format of the metadata, which decides what rows the leader may write. An older server would
+ * misread the rows of a later format, so the format is raised only when all metadata servers can
+ * read it (docs/design/releases.md).
+ */
 public final class MetadataFormat {
     /** The format of release 0.1.0. A new store begins with it too. */
     public static final int OLDEST = 11;
 
+    /** The format of release 0.2.0. */
+    public static final int PREVIOUS = 12;
+
     /** The format of this release. */
-    public static final int NEWEST = 12;
+    public static final int NEWEST = 13;
 
     private MetadataFormat() {}
 
+    /** The format that is switched on. {@link Counter#FORMAT} is 0 until it is first raised. */
+    public static int of(NamespaceTables tables) {
+        return (int) Math.max(OLDEST, tables.counter(Counter.FORMAT));
+    }
+
     /**
-     * Whether rows of the newest format may be written: all metadata servers were seen to read it.
+     * Whether the rows that release 0.2.0 introduced may be written. This also holds in every later
+     * format.
      */
+    public static boolean isAtLeastPrevious(NamespaceTables tables) {
+        return of(tables) >= PREVIOUS;
+    }
+
+    /** Whether the rows that this release introduces may be written. */
     public static boolean isNewest(NamespaceTables tables) {
-        return tables.counter(Counter.FORMAT) >= NEWEST;
+        return of(tables) >= NEWEST;
     }
 }

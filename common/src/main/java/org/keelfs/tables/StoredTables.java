@@ -73,6 +73,11 @@ public final class StoredTables implements Tables {
                 && Arrays.equals(key, Keys.counter(Counter.FORMAT.ordinal()));
     }
 
+    /** Decodes the stored value of {@link Counter#FORMAT}. */
+    public static int formatIn(byte[] value) {
+        return (int) Keys.longAt(value, 0);
+    }
+
     @Override
     public long heldBytes() {
         return keys.base() instanceof Overlay changes ? changes.heldBytes() : 0;
@@ -101,7 +106,7 @@ public final class StoredTables implements Tables {
                         && !(inode(row.id()) instanceof InodeRow old
                                 && !old.hasXattrBit(InodeRow.EXTRAS_COUNTED)
                                 && Usage.extraFiles(old) >= Usage.extraFiles(row))
-                        && MetadataFormat.isNewest(this);
+                        && MetadataFormat.isAtLeastPrevious(this);
         keys.put(
                 Family.INODE,
                 Keys.of(row.id().value()),

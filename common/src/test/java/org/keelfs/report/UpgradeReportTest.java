@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.keelfs.base.Release;
+import org.keelfs.schema.MetadataFormat;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 
 /** Which processes the status calls old. */
@@ -26,22 +27,34 @@ class UpgradeReportTest {
 
     @Test
     void onlyEarlierVersionsAreNamed() {
-        status.setFormat(12);
-        for (String release : List.of(Release.VERSION, "0.1.0", "0.10.0", "", "nonsense")) {
+        status.setFormat(MetadataFormat.NEWEST);
+        for (String release : List.of(Release.VERSION, "0.2.0", "0.10.0", "", "nonsense")) {
             addMember("m" + release, release);
             status.addNodesBuilder().setName("n" + release).setRelease(release);
             status.addMountsBuilder().setHost("h" + release).setDirectory("/").setVersion(release);
         }
-        assertEquals(List.of(List.of("m0.1.0"), List.of("n0.1.0"), List.of("h0.1.0:/")), old());
+        assertEquals(List.of(List.of("m0.2.0"), List.of("n0.2.0"), List.of("h0.2.0:/")), old());
     }
 
     @Test
     void aSilentMemberIsNamedOnlyWhileTheFormatWaitsForIt() {
         addMember("leader", Release.VERSION);
         addMember("silent", "");
+        status.setFormat(MetadataFormat.PREVIOUS);
         assertEquals(List.of(List.of("silent")), old());
-        status.setFormat(12);
+        status.setFormat(MetadataFormat.NEWEST);
         assertEquals(List.of(), old());
+    }
+
+    @Test
+    void featuresAreNamedOnlyWhereSomeWait() {
+        addMember("m1", "0.2.0");
+        status.addNodesBuilder().setName("n1").setRelease("0.2.0");
+        assertEquals(
+                List.of(
+                        "not upgraded yet: metadata server m1. Features that wait: separate conflict detection for file contents and attributes",
+                        "not upgraded yet: storage node n1."),
+                UpgradeReport.of(status.build()).stream().map(UpgradeReport::summary).toList());
     }
 
     @Test

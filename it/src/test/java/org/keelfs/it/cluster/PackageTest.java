@@ -283,9 +283,7 @@ final class PackageTest {
             dpkg -i /keelfs.deb
             lines=$(wc -l </log)
             await sh -c 'keelfs status >/said'
-            earlier=""
             if [ "$older" != "$(keelfs --version)" ]; then
-                earlier=1
                 test "$(grep -c 'not upgraded yet' /said)" = 1
                 grep 'not upgraded yet: mounts .*/data.*/srv.*block device disk' /said
             fi
@@ -311,7 +309,7 @@ final class PackageTest {
             keelfs fsck --deep
             systemctl stop data.mount keelfs-mount@srv
             systemctl stop keelfs-metadata
-            keelfs metadata restore /older.backup ${earlier:+--unencrypted}
+            keelfs metadata restore /older.backup
             systemctl start keelfs-metadata
             mount -t keelfs main /data
             compare /data

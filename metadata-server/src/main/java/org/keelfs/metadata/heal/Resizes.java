@@ -211,7 +211,8 @@ public final class Resizes {
                             .setIntended(
                                     volume.replicasChosen()
                                             || volume.isPrivate()
-                                            || !context.log().read(MetadataFormat::isNewest));
+                                            || !context.log()
+                                                    .read(MetadataFormat::isAtLeastPrevious));
             if (passOf(volume) instanceof ResizePass pass) {
                 one.setChunks(pass.chunks)
                         .setChunksLeft(pass.left)

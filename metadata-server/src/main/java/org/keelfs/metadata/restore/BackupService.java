@@ -104,7 +104,7 @@ public final class BackupService implements AutoCloseable {
                 tables -> {
                     // A leader of release 0.1.0 would put the key into a plain backup.
                     FsException.require(
-                            MetadataFormat.isNewest(tables),
+                            MetadataFormat.isAtLeastPrevious(tables),
                             Errno.EAGAIN,
                             "first upgrade all metadata servers");
                     tables.authority().putBackupKey(text);
@@ -155,7 +155,7 @@ public final class BackupService implements AutoCloseable {
             try {
                 directory = Files.createTempDirectory(Files.createDirectories(checkpoints), "");
                 Path store = directory.resolve(BackupFile.STORE);
-                if (request.getHolds() && log.read(MetadataFormat::isNewest)) {
+                if (request.getHolds() && log.read(MetadataFormat::isAtLeastPrevious)) {
                     reply.setHold(held.make(store, request.getNightly() ? checkpoints : null));
                 } else {
                     log.checkpoint(store);

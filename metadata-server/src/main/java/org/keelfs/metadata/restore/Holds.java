@@ -42,7 +42,7 @@ public final class Holds {
         BackupState before = state(tables);
         BackupState.Builder next = before.toBuilder();
         change.accept(next);
-        boolean changes = !next.build().equals(before) && MetadataFormat.isNewest(tables);
+        boolean changes = !next.build().equals(before) && MetadataFormat.isAtLeastPrevious(tables);
         if (changes) {
             tables.snapshots().putBackups(next.build().toByteArray());
         }

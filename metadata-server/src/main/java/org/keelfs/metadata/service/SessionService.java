@@ -377,7 +377,7 @@ public final class SessionService {
 
     /** A mount says so with each renewal, because its session may be older than the format. */
     private void allowSuspension(SessionId id) {
-        if (!leases.table().isResumable(id) && log.read(MetadataFormat::isNewest)) {
+        if (!leases.table().isResumable(id) && log.read(MetadataFormat::isAtLeastPrevious)) {
             var _ = log.submit(tables -> Suspensions.allow(tables, id));
             leases.table().allowSuspension(id, 0);
         }

@@ -328,8 +328,8 @@ public final class RocksStore implements Applier.Target, AutoCloseable {
 
     private void add(WriteBatch batch, Family family, byte[] key, byte @Nullable [] value)
             throws RocksDBException {
-        if (StoredTables.isFormatKey(family, key)) {
-            raiseFormat();
+        if (value != null && StoredTables.isFormatKey(family, key)) {
+            raiseFormat(StoredTables.formatIn(value));
         }
         if (value == null) {
             batch.delete(handle(family), key);
@@ -338,10 +338,13 @@ public final class RocksStore implements Applier.Target, AutoCloseable {
         }
     }
 
-    /** The file comes before the rows, so that the last release never opens them. */
-    private void raiseFormat() {
+    /**
+     * Writes the format file before the rows, so that an older release never opens them. The number
+     * comes from the row, because a leader of the last release raises the format only to its own.
+     */
+    private void raiseFormat(int format) {
         try {
-            StoreFormat.write(home, MetadataFormat.NEWEST);
+            StoreFormat.write(home, format);
         } catch (IOException e) {
             throw new StoreException("cannot write to the metadata store", e);
         }
@@ -385,9 +388,7 @@ public final class RocksStore implements Applier.Target, AutoCloseable {
         } catch (RocksDBException e) {
             throw new IOException("cannot copy the metadata store: " + e.getMessage(), e);
         }
-        StoreFormat.write(
-                directory,
-                MetadataFormat.isNewest(tables) ? MetadataFormat.NEWEST : MetadataFormat.OLDEST);
+        StoreFormat.write(directory, MetadataFormat.of(tables));
     }
 
     /** Reads all sorted files. A {@link StoreException} names a damaged one. */

@@ -5,6 +5,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.keelfs.base.AtomicFile;
 import org.keelfs.schema.MetadataFormat;
 
@@ -14,7 +15,9 @@ import org.keelfs.schema.MetadataFormat;
  */
 final class StoreFormat {
     private static final List<String> KNOWN =
-            List.of("" + MetadataFormat.OLDEST, "" + MetadataFormat.NEWEST);
+            IntStream.rangeClosed(MetadataFormat.OLDEST, MetadataFormat.NEWEST)
+                    .mapToObj(Integer::toString)
+                    .toList();
 
     private static final String NAME = "format";
 
@@ -45,7 +48,9 @@ final class StoreFormat {
                                     ? " has format " + found
                                     : " has no format number")
                             + ", and this program reads only the formats "
-                            + String.join(" and ", KNOWN)
+                            + MetadataFormat.OLDEST
+                            + " to "
+                            + MetadataFormat.NEWEST
                             + ": use the build of Keelfs that wrote the store");
         }
     }

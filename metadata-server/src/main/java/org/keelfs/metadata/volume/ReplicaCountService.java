@@ -55,7 +55,7 @@ public record ReplicaCountService(ServiceContext context, NodeTable nodes, LogMa
                 Errno.EINVAL,
                 "replicas must be 1 to " + MessageLimits.REPLICAS_MAX);
         FsException.require(
-                MetadataFormat.isNewest(tables),
+                MetadataFormat.isAtLeastPrevious(tables),
                 Errno.EAGAIN,
                 "first upgrade all metadata servers");
         FsException.require(

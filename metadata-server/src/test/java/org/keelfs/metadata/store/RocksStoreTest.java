@@ -24,8 +24,10 @@ import org.keelfs.model.Name;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.schema.ChunkMapEntry;
+import org.keelfs.schema.Counter;
 import org.keelfs.schema.EntryRow;
 import org.keelfs.schema.GarbageRow;
+import org.keelfs.schema.MetadataFormat;
 import org.keelfs.schema.Tables;
 import org.keelfs.schema.XattrRow;
 import org.keelfs.tables.StoredTables;
@@ -76,8 +78,38 @@ class RocksStoreTest {
         try (RocksStore store = RocksStore.open(directory, StoreBudget.SMALL)) {
             assertEquals("11\n", Files.readString(directory.resolve("format")));
             var _ = store.change(new RaiseFormatTransaction()::apply);
-            assertEquals("12\n", Files.readString(directory.resolve("format")));
+            assertEquals("13\n", Files.readString(directory.resolve("format")));
         }
+    }
+
+    /** A leader of 0.2.0 raises the format to 12, and its servers must still read our copies. */
+    @Test
+    void theStoreAndItsCheckpointsKeepTheFormatOfTheLastRelease(@TempDir Path copies)
+            throws IOException {
+        try (RocksStore store = RocksStore.open(directory, StoreBudget.SMALL)) {
+            assertEquals("11\n", formatOfCheckpoint(store, copies.resolve("first")));
+            var _ =
+                    store.change(
+                            tables -> {
+                                tables.putCounter(Counter.FORMAT, 12);
+                                return true;
+                            });
+            assertEquals("12\n", Files.readString(directory.resolve("format")));
+            assertEquals("12\n", formatOfCheckpoint(store, copies.resolve("second")));
+        }
+        try (RocksStore store = RocksStore.open(directory, StoreBudget.SMALL)) {
+            assertEquals(true, store.read(MetadataFormat::isAtLeastPrevious));
+            assertEquals(false, store.read(MetadataFormat::isNewest));
+            var _ = store.change(new RaiseFormatTransaction()::apply);
+            assertEquals(true, store.read(MetadataFormat::isAtLeastPrevious));
+            assertEquals(true, store.read(MetadataFormat::isNewest));
+            assertEquals("13\n", formatOfCheckpoint(store, copies.resolve("third")));
+        }
+    }
+
+    private static String formatOfCheckpoint(RocksStore store, Path copy) throws IOException {
+        store.checkpoint(copy);
+        return Files.readString(copy.resolve("format"));
     }
 
     private void assertRefused(String reason) throws IOException {
@@ -91,7 +123,7 @@ class RocksStoreTest {
                         + directory
                         + " "
                         + reason
-                        + ", and this program reads only the formats 11 and 12: use the build of Keelfs that wrote the store",
+                        + ", and this program reads only the formats 11 to 13: use the build of Keelfs that wrote the store",
                 refusal.getMessage());
         assertEquals(before, files());
     }
