@@ -58,6 +58,21 @@ final class BenchJobs {
             git init -q; git add .; git -c user.name=a -c user.email=a commit -qm a; git gc -q; git ls-files | wc -l
             """;
 
+    /**
+     * Copies the source tree's repository, and adds the branch "other", in which every second file
+     * differs. Prints the number of these files.
+     */
+    private static final String MAKE_BRANCHES =
+            """
+            set -e; git clone -q tree branches; cd branches; git checkout -qb other
+            git ls-files | sed -n '1~2p' | while read -r file; do echo '# changed' >>"$file"; done
+            git -c user.name=a -c user.email=a commit -qam b; git checkout -q -; git gc -q
+            git diff --name-only HEAD other | wc -l
+            """;
+
+    /** Longer than the 2 s without a change after which a mount treats a directory as quiet. */
+    private static final Duration IDLE_BEFORE_CHECKOUT = Duration.ofSeconds(3);
+
     private interface JobBody {
         double run(Path a, Path b) throws IOException;
     }
@@ -80,6 +95,7 @@ final class BenchJobs {
     private final int seconds;
     private final Path local;
     private int treeFiles;
+    private int changedFiles;
 
     /**
      * @param local a directory for the source tree
@@ -211,7 +227,9 @@ final class BenchJobs {
                         "",
                         "9 cached reads, 1 write",
                         "IOPS",
-                        (a, _) -> database(a.resolve("m"), true)));
+                        (a, _) -> database(a.resolve("m"), true)),
+                new BenchJob(
+                        "checkout", "", "git, another branch", "files/s", (a, _) -> checkout(a)));
     }
 
     /** Runs a second, for the time of a job. */
@@ -224,11 +242,31 @@ final class BenchJobs {
         return DirectoryBench.perSecond(count, beganNs);
     }
 
-    private double onTree(Path directory, String script) throws IOException {
+    private void maybeMakeTree() throws IOException {
         if (treeFiles == 0) {
             treeFiles = Integer.parseInt(shell(local, MAKE_TREE).strip());
         }
+    }
+
+    private double onTree(Path directory, String script) throws IOException {
+        maybeMakeTree();
         return rate(treeFiles, () -> shell(directory, "L='" + local + "'; " + script));
+    }
+
+    /** Switches branches in a working tree that has been synced and idle. Only that is timed. */
+    private double checkout(Path a) throws IOException {
+        if (changedFiles == 0) {
+            maybeMakeTree();
+            changedFiles = Integer.parseInt(shell(local, MAKE_BRANCHES).strip());
+        }
+        var _ = shell(a, "git clone -q --no-hardlinks '" + local + "/branches' checkout");
+        Path repository = a.resolve("checkout");
+        var _ = shell(repository, "find . -type f | xargs -P8 -n50 sync");
+        SharedFiles.pause(IDLE_BEFORE_CHECKOUT);
+        double result = rate(changedFiles, () -> shell(repository, "git checkout -q other"));
+        String differences = shell(repository, "git diff --name-only origin/other");
+        require(differences.isEmpty(), "after the checkout, these files differ: " + differences);
+        return result;
     }
 
     private static double imports(Path b) throws IOException {
