@@ -16,6 +16,9 @@ final class HeldLease {
 
     long recalledNs;
 
+    /** The session's last renewal before the lease was last granted. */
+    long grantedNs;
+
     HeldLease(LeaseSession session, Leasable object, LeaseMode mode, long since) {
         this.session = session;
         this.object = object;

@@ -440,6 +440,7 @@ final class LeaseQueues {
             lease.mode = mode;
             lease.generation = ++lastGeneration;
         }
+        lease.grantedNs = session.heardNs;
         return lease;
     }
 

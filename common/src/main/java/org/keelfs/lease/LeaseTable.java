@@ -1,5 +1,6 @@
 package org.keelfs.lease;
 
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -348,6 +349,23 @@ public final class LeaseTable {
                         .filter(e -> e.getValue().mode == LeaseMode.WRITE)
                         .limit(limit)
                         .map(e -> e.getKey().inode())
+                        .toList();
+    }
+
+    /**
+     * The inodes whose lease the session got at most {@code ageNs} before its last renewal, or
+     * later. The newest lease comes first.
+     */
+    public List<InodeId> recentlyGranted(SessionId session, long ageNs, int limit) {
+        LeaseSession s = sessions.get(session);
+        return s == null
+                ? List.of()
+                : s.leases.values().stream()
+                        .filter(lease -> lease.object instanceof InodeId)
+                        .filter(lease -> s.heardNs - lease.grantedNs <= ageNs)
+                        .sorted(Comparator.comparingLong(lease -> -lease.generation))
+                        .limit(limit)
+                        .map(lease -> lease.object.inode())
                         .toList();
     }
 

@@ -46,6 +46,15 @@ public interface Tables extends NamespaceTables {
     // ---- pins, sessions and the answers they may ask for again
     List<InodeId> pinsOf(SessionId session, int limit);
 
+    /**
+     * Adds a pin that the session has not asked for. It works like any other pin, and {@link
+     * #putPin} turns it into an ordinary one.
+     */
+    void putProvisionalPin(InodeId inode, SessionId session);
+
+    /** Scans all pins of the session. */
+    List<InodeId> provisionalPinsOf(SessionId session);
+
     /** The first session after this one that has pins or recorded answers, or null. */
     @Nullable SessionId sessionInUseAfter(SessionId session);
 

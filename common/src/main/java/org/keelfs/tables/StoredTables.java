@@ -3,6 +3,7 @@ package org.keelfs.tables;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -48,6 +49,9 @@ import org.keelfs.schema.XattrRow;
 public final class StoredTables implements Tables {
     private static final byte[] ALL = {};
     private static final byte[] PRESENT = {};
+
+    /** Marks a provisional pin. Release 0.2.0 ignores the value, and sees an ordinary pin. */
+    private static final byte[] PROVISIONAL = {1};
 
     private final LayeredKeys keys;
 
@@ -367,6 +371,24 @@ public final class StoredTables implements Tables {
     public void putPin(InodeId inode, SessionId session) {
         keys.put(Family.PIN, Keys.of(Keys.PIN_BY_INODE, inode.value(), session.value()), PRESENT);
         keys.put(Family.PIN, Keys.of(Keys.PIN_BY_SESSION, session.value(), inode.value()), PRESENT);
+    }
+
+    @Override
+    public void putProvisionalPin(InodeId inode, SessionId session) {
+        keys.put(Family.PIN, Keys.of(Keys.PIN_BY_INODE, inode.value(), session.value()), PRESENT);
+        keys.put(
+                Family.PIN,
+                Keys.of(Keys.PIN_BY_SESSION, session.value(), inode.value()),
+                PROVISIONAL);
+    }
+
+    @Override
+    public List<InodeId> provisionalPinsOf(SessionId session) {
+        byte[] prefix = Keys.of(Keys.PIN_BY_SESSION, session.value());
+        return scan(Family.PIN, prefix, prefix, Integer.MAX_VALUE, Map::entry).stream()
+                .filter(pin -> Arrays.equals(pin.getValue(), PROVISIONAL))
+                .map(pin -> new InodeId(Keys.longAt(pin.getKey(), 9)))
+                .toList();
     }
 
     @Override

@@ -28,6 +28,9 @@ public final class MessageLimits {
     /** Inodes of one BEGIN_RESUME: twice the commands of a full queue. */
     public static final int RESUMED_MAX = 32_768;
 
+    /** Provisional pins of one session. One log record creates them, and one reply lists them. */
+    public static final int PROVISIONAL_PINS_MAX = 4_096;
+
     /** Leases of one RECLAIM_LEASES; 13 bytes each. */
     public static final int RECLAIMS_MAX = 4_096;
 

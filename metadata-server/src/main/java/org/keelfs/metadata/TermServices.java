@@ -197,7 +197,9 @@ public final class TermServices {
         var locks = new LockDriver(lockTable, sessions, clock);
         var removals = new RemovalDriver(log, executor);
         var missedWrites = new MissedWriteTracker(log, clock, table, lockTable, nodes, this::store);
-        var ends = new SessionEnds(context, epochs, nodes, sessions, locks, removals, missedWrites);
+        var ends =
+                new SessionEnds(
+                        context, epochs, nodes, sessions, table, locks, removals, missedWrites);
         var neighbours = new Neighbours(log);
         leases = new LeaseDriver(table, clock, ends, neighbours, executor);
 

@@ -2,6 +2,7 @@ package org.keelfs.client.inode;
 
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicLong;
@@ -16,6 +17,8 @@ public final class Handles {
     public static final class FileHandle {
         public final InodeId inode;
         final int flags;
+
+        private final long openedNs = System.nanoTime();
 
         /** Whether the kernel may keep pages that it reads or writes through this handle. */
         public final boolean cached;
@@ -46,6 +49,9 @@ public final class Handles {
 
     private final ConcurrentHashMap<Long, FileHandle> files = new ConcurrentHashMap<>();
 
+    /** Kept apart from {@link #files}, so that handles cost no periodic work once pinned. */
+    private final Set<FileHandle> awaitingPin = ConcurrentHashMap.newKeySet();
+
     /** The writable handles, in the order in which they were opened. */
     private final ConcurrentSkipListMap<Long, InodeId> writable = new ConcurrentSkipListMap<>();
 
@@ -59,6 +65,7 @@ public final class Handles {
     public long add(FileHandle handle) {
         long number = next.getAndIncrement();
         files.put(number, handle);
+        awaitingPin.add(handle);
         if (handle.isWritable()) {
             writable.put(number, handle.inode);
         }
@@ -71,7 +78,25 @@ public final class Handles {
 
     public @Nullable FileHandle removeFile(long number) {
         writable.remove(number);
-        return files.remove(number);
+        FileHandle handle = files.remove(number);
+        if (handle != null) {
+            awaitingPin.remove(handle);
+        }
+        return handle;
+    }
+
+    /** The handles opened before this time that {@link OpenFilePins} has yet to pin. */
+    List<FileHandle> awaitingPin(long beforeNs) {
+        return awaitingPin.stream().filter(handle -> handle.openedNs - beforeNs < 0).toList();
+    }
+
+    void onPinAnswered(FileHandle handle) {
+        awaitingPin.remove(handle);
+    }
+
+    /** The server has dropped all pins of the session, so open files need new ones. */
+    public void onSessionLost() {
+        awaitingPin.addAll(files.values());
     }
 
     /** The first writable handles with a higher number, each with its inode. */

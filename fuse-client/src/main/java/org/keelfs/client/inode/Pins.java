@@ -31,7 +31,8 @@ public record Pins(
         try (NamespaceWriter.PendingChange _ = writer.change(inodes)) {
             var outcomes = submitUnpins(inodes);
             for (int i = 0; i < inodes.size(); i++) {
-                if (outcomes.get(i).orThrow().inode() == null) {
+                // A refusal means that the session has no pin there, so it needs no retry.
+                if (outcomes.get(i).errno() == null && outcomes.get(i).inode() == null) {
                     forgetGone(inodes.get(i));
                 } else if (states.tryLocked(inodes.get(i)) instanceof FileState state) {
                     state.close(); // Drops the state if it is idle now.

@@ -5,6 +5,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Predicate;
 import org.keelfs.base.FsException;
 import org.keelfs.model.InodeId;
 import org.slf4j.Logger;
@@ -28,8 +30,8 @@ public final class UnlinkGrace {
      */
     private static final long KEPT_NS = 3_000_000_000L;
 
-    /** Files in one request to unpin; the server takes 1,024 commands. */
-    private static final int BATCH_MAX = 512;
+    /** Files in one request to pin or unpin; the server takes 1,024 commands. */
+    static final int BATCH_MAX = 512;
 
     private record Kept(InodeId inode, long untilNs) {}
 
@@ -39,6 +41,11 @@ public final class UnlinkGrace {
 
     /** Files whose pin may have reached the server behind their unpin. */
     private final Queue<InodeId> overtaken = new ConcurrentLinkedQueue<>();
+
+    /** Closed files whose unpin waits for the request in flight. */
+    private final Queue<InodeId> closed = new ConcurrentLinkedQueue<>();
+
+    private final ReentrantLock unpinningClosed = new ReentrantLock();
 
     private volatile long missedNs = System.nanoTime() - KEPT_NS;
 
@@ -68,7 +75,7 @@ public final class UnlinkGrace {
     /**
      * A pin was sent without the file's lock, and is answered or given up. If the file was closed
      * meanwhile, its unpin may have overtaken the pin, and is repeated. The same holds for a pin
-     * that unlink or rename has made. Takes no lock.
+     * that unlink, rename or a suspension has made. Takes no lock.
      */
     public void onPinSent(InodeId inode) {
         FileState state = states.ifPresent(inode);
@@ -88,41 +95,62 @@ public final class UnlinkGrace {
     }
 
     private void closeUntil(long untilNs) {
-        while (overtaken.poll() instanceof InodeId inode) {
-            boolean unpins;
-            try (FileState state = states.locked(inode)) {
-                unpins = !state.handles.isGone() && state.handles.onStrayPin();
-            }
-            if (unpins) {
-                unpin(List.of(inode));
-            }
+        for (var stray = take(overtaken); !stray.isEmpty(); stray = take(overtaken)) {
+            unpinIf(stray, state -> state.handles.onStrayPin());
         }
-        List<InodeId> due = takeDue(untilNs);
-        while (!due.isEmpty()) {
-            List<InodeId> unpinned = new ArrayList<>();
-            for (InodeId inode : due) {
-                FileState free = states.tryLocked(inode);
-                if (free == null) {
-                    // An open(2) may wait for these unpins, so they must not wait for a lock.
-                    unpin(unpinned);
-                    unpinned.clear();
-                }
-                try (FileState state = free != null ? free : states.locked(inode)) {
-                    if (state.onRelease(false, false)) {
-                        unpinned.add(inode);
-                    }
+        for (var due = takeDue(untilNs); !due.isEmpty(); due = takeDue(untilNs)) {
+            unpinIf(due, state -> state.onRelease(false, false));
+        }
+    }
+
+    /** Unpins the files for which {@code decide}, called with the file's lock, returns true. */
+    private void unpinIf(List<InodeId> inodes, Predicate<FileState> decide) {
+        List<InodeId> unpinned = new ArrayList<>();
+        for (InodeId inode : inodes) {
+            FileState free = states.tryLocked(inode);
+            if (free == null) {
+                // An open(2) may wait for these unpins, so they must not wait for a lock.
+                unpin(unpinned);
+                unpinned.clear();
+            }
+            try (FileState state = free != null ? free : states.locked(inode)) {
+                if (decide.test(state)) {
+                    unpinned.add(inode);
                 }
             }
-            unpin(unpinned);
-            due = takeDue(untilNs);
         }
+        unpin(unpinned);
+    }
+
+    /**
+     * Unpins a file after its last close. If another thread is already doing so, that thread takes
+     * the file along in its next request, so that the exit of a process with many open files does
+     * not cost a round trip for each.
+     */
+    public void unpinClosed(InodeId inode) {
+        closed.add(inode);
+        while (!closed.isEmpty() && unpinningClosed.tryLock()) {
+            try {
+                unpin(take(closed));
+            } finally {
+                unpinningClosed.unlock();
+            }
+        }
+    }
+
+    private static List<InodeId> take(Queue<InodeId> from) {
+        List<InodeId> batch = new ArrayList<>();
+        while (batch.size() < BATCH_MAX && from.poll() instanceof InodeId inode) {
+            batch.add(inode);
+        }
+        return batch;
     }
 
     /**
      * The last handles of these files are closed. If the server does not answer, the files are kept
      * for a moment again. Otherwise their space would be lost until this mount ends.
      */
-    public void unpin(List<InodeId> inodes) {
+    private void unpin(List<InodeId> inodes) {
         try {
             pins.unpin(inodes);
         } catch (FsException e) {

@@ -485,6 +485,7 @@ public final class MetadataSession implements AutoCloseable {
             RenewRequest request =
                     s.renewal(listener.writeBackProgress())
                             .setResumable(config.resumable())
+                            .setProvisionalPins(true)
                             .setReport(listener.report())
                             .build();
             RenewReply reply =

@@ -44,6 +44,7 @@ public final class RestartedServer {
     private final Predicate<OpenSession> goesOn;
     private final Consumer<OpenSession> onGone;
     private final RetryPauses pauses;
+    private volatile List<InodeId> provisionalPins = List.of();
 
     /**
      * @param goesOn whether the session is still in use
@@ -96,7 +97,19 @@ public final class RestartedServer {
      * returns null.
      */
     public boolean beginResume(Collection<InodeId> needed) {
-        return step(Rpcs.BEGIN_RESUME, needed);
+        ResumeReply reply = step(Rpcs.BEGIN_RESUME, needed);
+        if (reply != null) {
+            provisionalPins = reply.getProvisionalPinsList().stream().map(InodeId::new).toList();
+        }
+        return reply != null;
+    }
+
+    /**
+     * The files that the server pinned when it suspended the session, as {@link #beginResume} has
+     * learned them. The mount must unpin those that are not open.
+     */
+    public List<InodeId> provisionalPins() {
+        return provisionalPins;
     }
 
     /**
@@ -105,16 +118,17 @@ public final class RestartedServer {
      * @param dirty files with unsent bytes
      */
     public void resume(Collection<InodeId> dirty) {
-        boolean _ = step(Rpcs.RESUME, dirty);
+        var _ = step(Rpcs.RESUME, dirty);
     }
 
-    private boolean step(Rpc<ResumeRequest, ResumeReply> method, Collection<InodeId> inodes) {
+    private @Nullable ResumeReply step(
+            Rpc<ResumeRequest, ResumeReply> method, Collection<InodeId> inodes) {
         var request =
                 ResumeRequest.newBuilder().setSession(session.id).setServerIncarnation(incarnation);
         inodes.stream()
                 .limit(MessageLimits.RESUMED_MAX)
                 .forEach(inode -> request.addInodes(inode.value()));
-        return ask(method, request.build()) != null;
+        return ask(method, request.build());
     }
 
     /**

@@ -1,6 +1,5 @@
 package org.keelfs.client.vfs;
 
-import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -102,7 +101,7 @@ final class CloseOperations {
             unpin = state.onRelease(open.isWritable(), open.cached);
         }
         if (unpin) {
-            kept.unpin(List.of(inode));
+            kept.unpinClosed(inode);
         }
     }
 }

@@ -12,8 +12,8 @@ import org.keelfs.client.data.FileData;
 import org.keelfs.client.directory.DirectoryDelegation;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
+import org.keelfs.client.inode.OpenFilePins;
 import org.keelfs.client.inode.OwnedFile;
-import org.keelfs.client.inode.UnlinkGrace;
 import org.keelfs.client.inode.WriteBacks;
 import org.keelfs.client.kernel.KernelNames;
 import org.keelfs.client.lease.RecallTarget;
@@ -46,7 +46,7 @@ final class Recalls implements RecallTarget {
     private final KernelNames kernelNames;
     private final WriteBacks writeBacks;
     private final DirectoryDelegation delegation;
-    private final UnlinkGrace kept;
+    private final OpenFilePins openPins;
 
     final LostFiles lostFiles;
     final Conflicts conflicts = new Conflicts();
@@ -59,9 +59,9 @@ final class Recalls implements RecallTarget {
             KernelNames kernelNames,
             WriteBacks writeBacks,
             DirectoryDelegation delegation,
-            UnlinkGrace kept) {
+            OpenFilePins openPins) {
         this.writer = writer;
-        this.kept = kept;
+        this.openPins = openPins;
         this.cache = cache;
         this.data = data;
         this.states = states;
@@ -265,16 +265,7 @@ final class Recalls implements RecallTarget {
      * name.
      */
     void pinIfOpen(InodeId inode) {
-        FileState state = states.ifPresent(inode);
-        if (state == null || inode.isInSnapshot() || !state.handles.pinIfOpen()) {
-            return;
-        }
-        try {
-            var _ = writer.submit(List.of(writer.issuePin(inode, true)));
-            state.handles.pinAcknowledged();
-        } finally {
-            kept.onPinSent(inode);
-        }
+        openPins.pinIfOpen(List.of(inode));
     }
 
     @Override

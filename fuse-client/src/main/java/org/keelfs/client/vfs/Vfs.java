@@ -28,6 +28,7 @@ import org.keelfs.client.inode.FileStates;
 import org.keelfs.client.inode.HandlePrefetcher;
 import org.keelfs.client.inode.Handles;
 import org.keelfs.client.inode.InodeReader;
+import org.keelfs.client.inode.OpenFilePins;
 import org.keelfs.client.inode.Pins;
 import org.keelfs.client.inode.UnlinkGrace;
 import org.keelfs.client.inode.WriteBacks;
@@ -85,6 +86,7 @@ public final class Vfs implements FileSystem {
     private final CopyOperations copies;
     private final NamespaceOperations names;
     private final UnlinkGrace kept;
+    private final OpenFilePins openPins;
     private final MountQuotas quotas;
     private final DirectoryDelegation delegation;
     private final UnlinkRenameOperations removals;
@@ -136,6 +138,7 @@ public final class Vfs implements FileSystem {
         var pins = new Pins(leases, writer, cache, data, states);
         this.sizes = new WriteBacks(writer, data, states, pins);
         this.kept = new UnlinkGrace(states, pins);
+        this.openPins = new OpenFilePins(writer, states, handles, kept);
         this.quotas =
                 new MountQuotas(
                         session,
@@ -175,7 +178,7 @@ public final class Vfs implements FileSystem {
         this.permissions =
                 new InodePermissions(parts, session, this::in, kernelNames, delegation, kept);
         this.recalls =
-                new Recalls(writer, cache, data, states, kernelNames, sizes, delegation, kept);
+                new Recalls(writer, cache, data, states, kernelNames, sizes, delegation, openPins);
         this.leaseReturns = new LeaseReturns(session, leases, kernel, recalls);
         this.sender =
                 new CommandSender(session, writer, leases, leaseReturns, cache, states::onLost);
@@ -221,6 +224,7 @@ public final class Vfs implements FileSystem {
     /** Resumes the session that this server has suspended. Waits. */
     public void resume(RestartedServer server) {
         resumption.run(server);
+        server.provisionalPins().forEach(kept::onPinSent);
     }
 
     public InodePermissions permissions() {
@@ -233,14 +237,15 @@ public final class Vfs implements FileSystem {
     }
 
     /**
-     * Sends sizes and times that no write-back takes along, and closes removed files. Called about
-     * every second.
+     * Sends sizes and times that no write-back takes along, closes removed files, and pins open
+     * ones. Called about every second.
      */
     public void sendSettled() {
         kernelNames.sweep();
         try {
             kept.closeDue();
             sizes.sendSettled();
+            openPins.pinDue();
         } catch (FsException e) {
             LOG.debug("Sizes wait for the metadata server: {}", e.getMessage());
         }
@@ -273,6 +278,7 @@ public final class Vfs implements FileSystem {
             notifier.execute(() -> kernel.invalidateData(inode, 0, 0));
         }
         states.all().forEach(state -> state.handles.onSessionLost());
+        handles.onSessionLost();
         cache.clear();
     }
 

@@ -101,7 +101,7 @@ public final class ResumeService {
         Session session = sessions.requireOpen(rpc, request.getSession());
         sessions.requireAsked(request.getSession(), request.getServerIncarnation());
         if (isResuming(session)) {
-            rpc.reply(ResumeReply.getDefaultInstance());
+            rpc.reply(begun(session));
             return;
         }
         if (table.isGrace()) {
@@ -119,7 +119,7 @@ public final class ResumeService {
                 new LeaseDriver.CallWaiter() {
                     @Override
                     public void granted(long token, List<LeaseState> states) {
-                        rpc.reply(ResumeReply.getDefaultInstance());
+                        rpc.reply(begun(session));
                         if (needs.isEmpty()) {
                             leases.applied(token); // A request without needs counts as a command.
                         }
@@ -135,6 +135,13 @@ public final class ResumeService {
                         return rpc;
                     }
                 });
+    }
+
+    private ResumeReply begun(Session session) {
+        var reply = ResumeReply.newBuilder();
+        log.read(tables -> tables.provisionalPinsOf(session.id()))
+                .forEach(inode -> reply.addProvisionalPins(inode.value()));
+        return reply.build();
     }
 
     /** The verdict on a lease that was broken, and is granted again. */

@@ -12,6 +12,7 @@ import java.util.function.Consumer;
 import org.keelfs.base.Clock;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.layout.Epochs;
+import org.keelfs.lease.LeaseTable;
 import org.keelfs.metadata.gc.RemovalDriver;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.lock.LockDriver;
@@ -44,6 +45,13 @@ import org.slf4j.LoggerFactory;
 public final class SessionEnds implements LeaseDriver.Port {
     private static final Logger LOG = LoggerFactory.getLogger(SessionEnds.class);
 
+    /**
+     * A mount pins a file 5 to 6 s after its open(2), so a file with a younger lease may be open
+     * without a pin. Older leases get no provisional pin, because a sleeping host would otherwise
+     * keep the space of every file that it has ever listed.
+     */
+    private static final long RECENT_LEASE_NS = 10_000_000_000L;
+
     private final ThrottledLog limited =
             new ThrottledLog(System::nanoTime, TimeUnit.SECONDS.toNanos(5), LOG::warn);
     private final MetadataLog log;
@@ -52,6 +60,7 @@ public final class SessionEnds implements LeaseDriver.Port {
     private final Epochs epochs;
     private final RecallExcuses excuses;
     private final Sessions sessions;
+    private final LeaseTable table;
     private final LockDriver locks;
     private final RemovalDriver removals;
     private final MissedWriteTracker missedWrites;
@@ -69,6 +78,7 @@ public final class SessionEnds implements LeaseDriver.Port {
             Epochs epochs,
             NodeTable nodes,
             Sessions sessions,
+            LeaseTable table,
             LockDriver locks,
             RemovalDriver removals,
             MissedWriteTracker missedWrites) {
@@ -79,6 +89,7 @@ public final class SessionEnds implements LeaseDriver.Port {
         this.epochs = epochs;
         this.excuses = new RecallExcuses(context, nodes);
         this.sessions = sessions;
+        this.table = table;
         this.locks = locks;
         this.removals = removals;
         this.anyEvicted = log.read(Evicted::isAny);
@@ -177,8 +188,14 @@ public final class SessionEnds implements LeaseDriver.Port {
         anyEvicted = true;
         long _ = epochs.draw(); // The first epoch of a term is the incarnation of the server.
         long fresh = epochs.draw();
+        List<InodeId> maybeOpen =
+                session != null && session.releasesProvisionalPins()
+                        ? table.recentlyGranted(
+                                id, RECENT_LEASE_NS, MessageLimits.PROVISIONAL_PINS_MAX)
+                        : List.of();
+        long nowMs = clock.wallNs() / 1_000_000;
         var _ =
-                log.submitSynced(new SuspendTransaction(id, fresh, clock.wallNs() / 1_000_000))
+                log.submitSynced(new SuspendTransaction(id, fresh, nowMs, maybeOpen))
                         .whenCompleteAsync(
                                 (epoch, failure) -> {
                                     if (failure != null) {

@@ -417,6 +417,9 @@ public final class SessionService {
         if (request.getResumable()) {
             allowSuspension(session.id());
         }
+        if (request.getProvisionalPins()) {
+            session.allowProvisionalPins();
+        }
         layouts.resumeParked();
         var reply =
                 RenewReply.newBuilder()

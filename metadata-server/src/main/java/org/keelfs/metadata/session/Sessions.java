@@ -69,6 +69,7 @@ public final class Sessions {
         private final List<RpcPeer> peers = new ArrayList<>(2);
         private final MountActivity activity = new MountActivity();
         private int keyGeneration;
+        private boolean releasesProvisionalPins;
 
         /** Null until the session is heard in this term. */
         private @Nullable Long heardNs;
@@ -106,6 +107,15 @@ public final class Sessions {
         public void onKeys(int generation, long nowNs) {
             keyGeneration = Math.max(keyGeneration, generation);
             heardNs = nowNs;
+        }
+
+        /** A renewal has said that the mount releases provisional pins when it resumes. */
+        public void allowProvisionalPins() {
+            releasesProvisionalPins = true;
+        }
+
+        public boolean releasesProvisionalPins() {
+            return releasesProvisionalPins;
         }
 
         public int keyGeneration() {
