@@ -24,6 +24,7 @@ public interface RpcAuthority {
                                 ACQUIRE_LEASE,
                                 ACQUIRE_LEASES,
                                 RECLAIM_LEASES,
+                                NEEDED_NODES,
                                 BEGIN_RESUME,
                                 RESUME,
                                 RETURN_LEASE,

@@ -20,6 +20,7 @@ public enum RpcMethod {
     BEGIN_RESUME(116),
     RESUME(117),
     EVICT_SESSION(118),
+    NEEDED_NODES(129),
     RETURN_LEASE(10),
     RETURN_LEASES(113),
     LAYOUT(11),

@@ -75,6 +75,8 @@ import org.keelfs.wire.proto.MetadataProto.LookupReply;
 import org.keelfs.wire.proto.MetadataProto.LookupRequest;
 import org.keelfs.wire.proto.MetadataProto.MoveChunkReply;
 import org.keelfs.wire.proto.MetadataProto.MoveChunkRequest;
+import org.keelfs.wire.proto.MetadataProto.NeededNodesReply;
+import org.keelfs.wire.proto.MetadataProto.NeededNodesRequest;
 import org.keelfs.wire.proto.MetadataProto.NodeReply;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionRequest;
@@ -227,6 +229,10 @@ public final class Rpcs {
                     ReclaimLeasesRequest.class,
                     ReclaimLeasesReply.class,
                     ROUTINE);
+
+    /** Client to metadata server. Release 0.2.0 refuses it. */
+    public static final Rpc<NeededNodesRequest, NeededNodesReply> NEEDED_NODES =
+            add(RpcMethod.NEEDED_NODES, NeededNodesRequest.class, NeededNodesReply.class, ROUTINE);
 
     /** Client to metadata server. Waits for recalls. */
     public static final Rpc<ResumeRequest, ResumeReply> BEGIN_RESUME =

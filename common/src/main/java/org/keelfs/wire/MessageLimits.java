@@ -31,6 +31,12 @@ public final class MessageLimits {
     /** Provisional pins of one session. One log record creates them, and one reply lists them. */
     public static final int PROVISIONAL_PINS_MAX = 4_096;
 
+    /** Chunks of one NEEDED_NODES. The server looks up each of them, once a second. */
+    public static final int DIRTY_CHUNKS_MAX = 4_096;
+
+    /** Nodes in the request or the reply of NEEDED_NODES; up to 350 bytes each. */
+    public static final int NEEDED_NODES_MAX = 1_000;
+
     /** Leases of one RECLAIM_LEASES; 13 bytes each. */
     public static final int RECLAIMS_MAX = 4_096;
 

@@ -56,6 +56,7 @@ import org.keelfs.metadata.restore.HeldSpace;
 import org.keelfs.metadata.restore.LogMarks;
 import org.keelfs.metadata.service.MetadataService;
 import org.keelfs.metadata.service.MountService;
+import org.keelfs.metadata.service.NeededNodesService;
 import org.keelfs.metadata.service.NodeService;
 import org.keelfs.metadata.service.ReadService;
 import org.keelfs.metadata.service.ResumeService;
@@ -235,6 +236,7 @@ public final class TermServices {
         add(mounts::addTo, leaseTick, locks::tick, layouts::tick, removals::tick);
         add(admin::addTo, census::tick, healer::tick, sessions.budgets()::tick);
         add(new QuotaService(context, gate, opens, sessions)::addTo);
+        add(new NeededNodesService(context, gate, opens, nodes)::addTo);
         add(new QuotaLists(log, around.readers())::addTo);
         add(new PackService(gate, opens, packing)::addTo, packing::tick);
         add(new AuditService(log, audit, around.readers())::addTo, audit::tick);

@@ -26,12 +26,14 @@ public final class WaitReasons {
     private final FileLocks locks;
     private final ChunkIo chunks;
     private final BufferedFileData data;
+    private final Supplier<@Nullable String> resumption;
     private final Supplier<String> serverAddress;
     private final Supplier<@Nullable ExplainReply> server;
 
     /**
      * @param root the volume's root directory
      * @param paths gives the path of an inode, as far as it is known
+     * @param resumption says what keeps the session from resuming, or null
      * @param server asks the metadata server; null when it does not answer
      */
     public WaitReasons(
@@ -40,6 +42,7 @@ public final class WaitReasons {
             FileLocks locks,
             ChunkIo chunks,
             BufferedFileData data,
+            Supplier<@Nullable String> resumption,
             Supplier<String> serverAddress,
             Supplier<@Nullable ExplainReply> server) {
         this.root = root;
@@ -47,6 +50,7 @@ public final class WaitReasons {
         this.locks = locks;
         this.chunks = chunks;
         this.data = data;
+        this.resumption = resumption;
         this.serverAddress = serverAddress;
         this.server = server;
     }
@@ -69,6 +73,9 @@ public final class WaitReasons {
                 return "a lock of process %d (%s) on this host"
                         .formatted(holder, program(holder, named));
             }
+        }
+        if (others != null && resumption.get() instanceof String reason) {
+            return reason;
         }
         String silent = chunks.awaitedNodes(inode);
         if (!silent.isEmpty()) {

@@ -364,6 +364,18 @@ public final class BufferedFileData implements FileData, AutoCloseable {
         return files.values().stream().filter(FilePages::isDirty).map(file -> file.inode).toList();
     }
 
+    /** The indexes of the file's chunks that have bytes which are not durable yet. */
+    public List<Long> dirtyChunks(InodeId inode) {
+        FilePages file = files.get(inode);
+        long chunkSectors = config.chunkBytes() / RunSplitter.SECTOR;
+        return file == null
+                ? List.of()
+                : file.dirtyFrom(0).keySet().stream()
+                        .map(block -> (block << PageBlock.SHIFT) / chunkSectors)
+                        .distinct()
+                        .toList();
+    }
+
     @Override
     public void truncate(InodeId inode, long oldSize, long newSize) {
         pinned(inode, file -> eraser.truncate(file, oldSize, newSize, deadline()));

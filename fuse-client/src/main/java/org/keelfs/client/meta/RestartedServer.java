@@ -138,6 +138,19 @@ public final class RestartedServer {
      *     restarted again, and everything is reclaimed from its next process
      */
     public <Q extends Message, R extends Message> @Nullable R ask(Rpc<Q, R> method, Q question) {
+        return ask(method, question, false);
+    }
+
+    /**
+     * Like {@link #ask}, but also returns null if a server of an older release refuses the call.
+     */
+    public <Q extends Message, R extends Message> @Nullable R askUnlessRefused(
+            Rpc<Q, R> method, Q question) {
+        return ask(method, question, true);
+    }
+
+    private <Q extends Message, R extends Message> @Nullable R ask(
+            Rpc<Q, R> method, Q question, boolean optional) {
         RetryPauses.Series retries = pauses.begin();
         while (isThere()) {
             try {
@@ -155,6 +168,9 @@ public final class RestartedServer {
             } catch (RpcException e) {
                 if (e.status() == RpcStatus.SESSION_GONE) {
                     onGone.accept(session);
+                    return null;
+                }
+                if (optional && e.status() == RpcStatus.REFUSED) {
                     return null;
                 }
                 LOG.debug("Reclaiming: {}, trying again", e.getMessage());

@@ -123,6 +123,7 @@ public final class ClientStack implements AutoCloseable {
     private final PlainNames plainNames;
     private final NodeConnections nodes;
     private final BufferedFileData data;
+    private final ResumeGate resumeGate;
     private final Vfs vfs;
     private final AccessLog accesses = new AccessLog();
     private final CheckedFileSystem checked;
@@ -196,6 +197,7 @@ public final class ClientStack implements AutoCloseable {
                         blocking,
                         timer);
         closers.push(data::close);
+        this.resumeGate = new ResumeGate(nodes, data);
         this.inspector = newInspector(directory, activity, io);
         this.meters =
                 MountMetrics.of(
@@ -322,6 +324,7 @@ public final class ClientStack implements AutoCloseable {
                         locks,
                         io,
                         data,
+                        resumeGate::waitsFor,
                         leader::address,
                         this::othersInTheWay);
         return new MountInspector(
@@ -550,6 +553,7 @@ public final class ClientStack implements AutoCloseable {
             if (server.hasSuspended()) {
                 FsException.require(serving, Errno.EAGAIN, "the mount starts");
                 blockParts.io().yieldEpochs();
+                resumeGate.await(server);
                 cache.onServerRestarted();
                 vfs.resume(server);
                 return;

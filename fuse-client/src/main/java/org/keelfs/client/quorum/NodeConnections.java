@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import org.keelfs.base.Endpoints;
 import org.keelfs.base.Errno;
@@ -204,6 +205,12 @@ public final class NodeConnections implements AutoCloseable {
         }
     }
 
+    /** Whether a node answers at the address that the metadata server has just named. */
+    public CompletableFuture<Boolean> probe(Replica replica) {
+        learn(replica);
+        return link(new NodeId(replica.getNode())).probe();
+    }
+
     /** Warns of silent nodes, with one line a second at most. */
     void warn(String line) {
         warnings.say("unreachable nodes", line);
@@ -248,7 +255,7 @@ public final class NodeConnections implements AutoCloseable {
     }
 
     /** Nodes with their addresses, for messages. */
-    String describe(Collection<NodeId> nodes) {
+    public String describe(Collection<NodeId> nodes) {
         var names = new ArrayList<String>();
         String failure = null;
         for (NodeId node : nodes) {
