@@ -77,7 +77,7 @@ final class DirectoryChange implements AutoCloseable {
                 directory.nextPosition(Math.max(directory.nextPosition(), child.position() + 1));
             }
         } else {
-            directory.forget(name);
+            forgetWithPosition(name);
         }
     }
 
