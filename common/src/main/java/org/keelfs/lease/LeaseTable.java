@@ -566,6 +566,12 @@ public final class LeaseTable {
         return sessions.get(id) instanceof LeaseSession s && s.isAt(Suspension.Stage.SUSPENDED);
     }
 
+    /** Whether any session is between the start of its suspension and the end of its resumption. */
+    public boolean isAnySuspended() {
+        return sessions.values().stream()
+                .anyMatch(s -> s.suspension.stage != Suspension.Stage.NONE);
+    }
+
     /** Whether the request of {@link #onBeginResume} was granted, and the session may reclaim. */
     public boolean isResuming(SessionId id) {
         return sessions.get(id) instanceof LeaseSession s && s.isAt(Suspension.Stage.RESUMING);

@@ -10,6 +10,10 @@ public enum LeaseVerdict {
      * The lease was broken, and is granted again. No other session has changed or locked the inode.
      */
     UNCHANGED,
-    /** The same for a directory that has changed. Its other names are no conflict. */
+    /**
+     * The lease was broken, and is granted again. Another session has changed the entries of the
+     * directory, or the names or attributes of the file. That conflicts with queued commands on the
+     * inode, but not with dirty data.
+     */
     CHANGED
 }

@@ -272,7 +272,13 @@ public final class LockTable {
         RangeLock conflict = locks.conflict(wanted);
         if (conflict == null) {
             waits.grant(id, wanted, out);
-            return new LockAnswer(Status.DONE, null, maybeDelegate(session, id, inode, nowNs, out));
+            // The holder of a delegation takes exclusive locks without asking. A suspended session
+            // would not learn of them, because a shared lock leaves no stamp for them.
+            boolean mayDelegate = wanted.exclusive() || !leases.isAnySuspended();
+            return new LockAnswer(
+                    Status.DONE,
+                    null,
+                    mayDelegate && maybeDelegate(session, id, inode, nowNs, out));
         }
         locks.forEachBlocker(wanted, owner -> leases.onWanted(owner.session(), nowNs));
         LockAnswer.Status status = Status.CONFLICT;

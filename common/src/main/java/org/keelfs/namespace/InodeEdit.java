@@ -4,6 +4,7 @@ import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.schema.Counter;
 import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.MetadataFormat;
 import org.keelfs.schema.NamespaceTables;
 
 /** Changes one inode row; {@link #put} stores it with the next version. Confined to its command. */
@@ -14,6 +15,8 @@ public final class InodeEdit {
     /** FS_APPEND_FL of FS_IOC_SETFLAGS. */
     public static final int APPEND_ONLY = 0x20;
 
+    private record Stamps(long touchedAt, long writtenAt) {}
+
     private final InodeRow before;
     Attributes attributes;
     InodeId parent;
@@ -22,7 +25,7 @@ public final class InodeEdit {
     int xattrBits;
     int xattrBytes;
     boolean linkable;
-    private long touchedAt;
+    private Stamps stamps;
 
     private InodeEdit(InodeRow row) {
         before = row;
@@ -33,7 +36,7 @@ public final class InodeEdit {
         xattrBits = row.xattrBits();
         xattrBytes = row.xattrBytes();
         linkable = row.linkable();
-        touchedAt = row.touchedAt();
+        stamps = new Stamps(row.touchedAt(), row.writtenAt());
     }
 
     /** Starts from this row. */
@@ -72,9 +75,22 @@ public final class InodeEdit {
         return this;
     }
 
-    /** See {@link Suspensions}. */
-    InodeEdit stamp(NamespaceTables tables) {
-        touchedAt = Math.max(touchedAt, tables.counter(Counter.SUSPENDED_AT));
+    /**
+     * Records a change for the sessions that are suspended now (see {@link Suspensions}).
+     *
+     * @param contents whether the change conflicts with their dirty data and shared locks too
+     */
+    InodeEdit stamp(NamespaceTables tables, boolean contents) {
+        long epoch = tables.counter(Counter.SUSPENDED_AT);
+        if (epoch != 0) {
+            // A leader of the last release maintains only touchedAt, so until the format switch
+            // the two stamps must stay equal.
+            boolean written = contents || !MetadataFormat.isNewest(tables);
+            stamps =
+                    new Stamps(
+                            Math.max(stamps.touchedAt, epoch),
+                            Math.max(stamps.writtenAt, written ? epoch : 0));
+        }
         return this;
     }
 
@@ -96,7 +112,25 @@ public final class InodeEdit {
 
     /** Stores the row with the next version and returns it. */
     public InodeRow put(NamespaceTables tables) {
-        InodeRow row = stamp(tables).build(before.attributes().version() + 1);
+        return stamp(tables, true).putNextVersion(tables);
+    }
+
+    /**
+     * Stores the row with the next version, after a change of names or attributes that leaves the
+     * contents alone. The dirty data of a suspended session can still be written after it, unless
+     * the file is removed, or has got flags or privileges that a write must respect or clear.
+     */
+    InodeRow putKeepingContents(NamespaceTables tables) {
+        boolean barsWrites =
+                attributes.linkCount() == 0
+                        || attributes.flags() != before.attributes().flags()
+                        || (attributes.mode() & (Modes.SETUID | Modes.SETGID)) != 0
+                        || (xattrBits & InodeRow.CAPABILITY) != 0;
+        return stamp(tables, barsWrites).putNextVersion(tables);
+    }
+
+    private InodeRow putNextVersion(NamespaceTables tables) {
+        InodeRow row = build(before.attributes().version() + 1);
         tables.putInode(row);
         return row;
     }
@@ -122,6 +156,7 @@ public final class InodeEdit {
                 xattrBytes,
                 before.target(),
                 linkable,
-                touchedAt);
+                stamps.touchedAt,
+                stamps.writtenAt);
     }
 }

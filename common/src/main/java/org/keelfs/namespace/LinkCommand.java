@@ -53,7 +53,7 @@ public record LinkCommand(InodeId inode, InodeId parent, Name name)
                 parent, new EntryRow(name, inode, plan.inode.attributes().type(), position));
         return new CommandOutcome(
                 null,
-                linked.put(tables).attributes(),
+                linked.putKeepingContents(tables).attributes(),
                 directory.put(tables).attributes(),
                 null,
                 null,

@@ -29,7 +29,7 @@ public record RemoveXattrCommand(InodeId inode, Name name) implements NamespaceC
     public CommandOutcome apply(InodeRow row, NamespaceTables tables, Origin origin) {
         InodeEdit edit = InodeEdit.of(row).attributesChanged(origin.timeNs());
         Xattrs.remove(tables, edit, inode, name);
-        return CommandOutcome.ofInode(edit.put(tables));
+        return CommandOutcome.ofInode(edit.putKeepingContents(tables));
     }
 
     @Override

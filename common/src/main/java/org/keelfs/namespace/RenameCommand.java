@@ -285,7 +285,7 @@ public record RenameCommand(
         if (inode.isDirectory()) {
             edit.parent = parent;
         }
-        return edit.put(tables);
+        return edit.putKeepingContents(tables);
     }
 
     private CommandOutcome outcome(

@@ -199,7 +199,8 @@ public record SetAttributesCommand(
                     edit.attributes.withFlags(
                             flags | (row.attributes().flags() & Attributes.SHARED_DEVICE));
         }
-        return CommandOutcome.ofInode(edit.put(tables));
+        return CommandOutcome.ofInode(
+                size == null ? edit.putKeepingContents(tables) : edit.put(tables));
     }
 
     /**

@@ -80,7 +80,7 @@ public record SetXattrCommand(InodeId inode, Name name, byte[] value, int flags,
         } else {
             Xattrs.remove(tables, edit, inode, name);
         }
-        return CommandOutcome.ofInode(edit.put(tables));
+        return CommandOutcome.ofInode(edit.putKeepingContents(tables));
     }
 
     private boolean isMinimalAccess(Acl acl) {

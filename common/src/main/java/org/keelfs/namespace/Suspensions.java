@@ -11,9 +11,11 @@ import org.keelfs.schema.SessionRow;
 import org.keelfs.schema.Tables;
 
 /**
- * The rows of suspended sessions (docs/design/suspension.md). While a session is suspended, three
- * events stamp an inode with the epoch of the newest suspension: a new version, a writer's layout,
- * and a request for a file lock. The stamp tells a returning session of a conflict.
+ * The rows of suspended sessions (docs/design/suspension.md). While a session is suspended, other
+ * sessions stamp the inodes that they change or lock with the epoch of the newest suspension, so
+ * that the returning session can detect conflicts. Every change and lock sets {@link
+ * InodeRow#touchedAt}. A writer's layout, a new size, the removal and an exclusive lock also set
+ * {@link InodeRow#writtenAt}.
  */
 public final class Suspensions {
     private Suspensions() {}
@@ -76,16 +78,29 @@ public final class Suspensions {
         }
     }
 
-    /** Stamps an inode without a new version. Returns its present row. */
-    public static InodeRow stamp(NamespaceTables tables, InodeRow row) {
-        return row.touchedAt() < tables.counter(Counter.SUSPENDED_AT)
-                ? InodeEdit.of(row).stamp(tables).putUnseen(tables)
+    /**
+     * Stamps an inode without a new version. Returns its present row.
+     *
+     * @param contents whether to set {@link InodeRow#writtenAt} too
+     */
+    public static InodeRow stamp(NamespaceTables tables, InodeRow row, boolean contents) {
+        long present = contents ? row.writtenAt() : row.touchedAt();
+        return present < tables.counter(Counter.SUSPENDED_AT)
+                ? InodeEdit.of(row).stamp(tables, contents).putUnseen(tables)
                 : row;
     }
 
     /** Whether an inode was changed, locked or removed since the suspension with this epoch. */
     public static boolean isChanged(NamespaceTables tables, InodeId id, long epoch) {
         return !(tables.inode(id) instanceof InodeRow row) || row.touchedAt() >= epoch;
+    }
+
+    /**
+     * Whether a file was written, locked exclusively or removed since the suspension with this
+     * epoch.
+     */
+    public static boolean isWritten(NamespaceTables tables, InodeId id, long epoch) {
+        return !(tables.inode(id) instanceof InodeRow row) || row.writtenAt() >= epoch;
     }
 
     private static @Nullable SessionRow open(Tables tables, SessionId session) {

@@ -78,7 +78,7 @@ public record UnlinkCommand(
     static InodeRow removeLink(NamespaceTables tables, InodeRow victim, long timeNs) {
         InodeEdit edit = InodeEdit.of(victim).attributesChanged(timeNs);
         edit.addLinks(victim.isDirectory() ? -victim.attributes().linkCount() : -1);
-        return edit.put(tables);
+        return edit.putKeepingContents(tables);
     }
 
     @Override

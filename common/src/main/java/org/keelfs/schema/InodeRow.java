@@ -21,6 +21,8 @@ import org.keelfs.model.InodeId;
  *     count is 0
  * @param touchedAt the newest suspension during which it was changed or locked ({@link
  *     org.keelfs.namespace.Suspensions})
+ * @param writtenAt the newest suspension during which its contents were changed, or it was locked
+ *     exclusively; never above {@code touchedAt}
  */
 public record InodeRow(
         Attributes attributes,
@@ -32,7 +34,8 @@ public record InodeRow(
         int xattrBytes,
         byte[] target,
         boolean linkable,
-        long touchedAt) {
+        long touchedAt,
+        long writtenAt) {
     /** Bit for system.posix_acl_access. */
     public static final int ACCESS_ACL = 1;
 
@@ -72,6 +75,7 @@ public record InodeRow(
                 xattrBytes,
                 target,
                 linkable,
+                0,
                 0);
     }
 
@@ -99,7 +103,8 @@ public record InodeRow(
                 xattrBytes,
                 target,
                 linkable,
-                touchedAt);
+                touchedAt,
+                writtenAt);
     }
 
     public boolean hasFlag(int flag) {

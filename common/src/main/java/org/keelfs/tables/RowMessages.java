@@ -68,6 +68,7 @@ final class RowMessages {
                 .setTarget(ByteString.copyFrom(row.target()))
                 .setLinkable(row.linkable())
                 .setTouchedAt(row.touchedAt())
+                .setWrittenBefore(row.touchedAt() - row.writtenAt())
                 .build()
                 .toByteArray();
     }
@@ -101,7 +102,8 @@ final class RowMessages {
                 in.getXattrBytes(),
                 in.getTarget().toByteArray(),
                 in.getLinkable(),
-                in.getTouchedAt());
+                in.getTouchedAt(),
+                in.getTouchedAt() - in.getWrittenBefore());
     }
 
     private static FileType type(int direntType) {

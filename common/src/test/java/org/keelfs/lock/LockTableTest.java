@@ -137,6 +137,15 @@ final class LockTableTest {
         ask(B, inode, new LockOp.Test(posix(B, 0, 0)));
     }
 
+    /** With a delegation it could upgrade the lock, and the suspended session would never know. */
+    @Test
+    void aSharedLockGetsNoDelegationWhileASessionIsSuspended() {
+        leases.allowSuspension(C, 0);
+        leases.onSuspended(C, 5, 5, 0, now, out);
+        assertFalse(lock(flock(A, false), FILE, false).delegated());
+        assertTrue(lock(flock(A, true), FILE, false).delegated());
+    }
+
     @Nested
     final class Waits {
         @Test

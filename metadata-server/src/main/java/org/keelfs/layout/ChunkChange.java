@@ -185,7 +185,7 @@ public sealed interface ChunkChange {
             tables.putChunk(row);
             InodeRow file = tables.inode(inode);
             if (file != null) {
-                raiseTrimBound(tables, Suspensions.stamp(tables, file), index);
+                raiseTrimBound(tables, Suspensions.stamp(tables, file, true), index);
             }
             return row;
         }
@@ -426,7 +426,9 @@ public sealed interface ChunkChange {
     private static void beforeWrites(Tables tables, InodeRow file, ChunkRow chunk) {
         raiseTrimBound(
                 tables,
-                chunk.isShared() ? InodeEdit.of(file).put(tables) : Suspensions.stamp(tables, file),
+                chunk.isShared()
+                        ? InodeEdit.of(file).put(tables)
+                        : Suspensions.stamp(tables, file, true),
                 chunk.index());
     }
 

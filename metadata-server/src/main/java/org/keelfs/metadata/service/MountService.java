@@ -133,10 +133,14 @@ public record MountService(
                         && session.rights().isLimited()
                         && gate.refusalOrEarly(session, inode, Use.READ) != null;
         long incarnation = sessions.incarnationOf(session.id());
-        if (forbidden || resumes.hasLostLocks(session, inode)) {
+        if (forbidden || resumes.hasLostLocks(session, inode, request.getOnlyShared())) {
             locks.refuse(rpc, request, incarnation);
         } else if (!request.hasLock()
-                || resumes.isStampedElse(rpc, inode, () -> lock(rpc, request))) {
+                || resumes.isStampedElse(
+                        rpc,
+                        inode,
+                        request.getLock().getLock().getExclusive(),
+                        () -> lock(rpc, request))) {
             locks.request(rpc, session, request, incarnation);
         }
     }

@@ -57,7 +57,7 @@ public final class ResumeService {
     private final LockDriver locks;
 
     /** The stamps of locked inodes that are known to be durable. */
-    private final Map<InodeId, Long> durableStamps = BoundedMap.lru(STAMPS_MAX);
+    private final Map<StampTransaction, Long> durableStamps = BoundedMap.lru(STAMPS_MAX);
 
     public ResumeService(
             ServiceContext context,
@@ -110,7 +110,10 @@ public final class ResumeService {
         leases.requireRoom();
         List<LeaseNeed> needs =
                 writable(session, request).stream()
-                        .filter(id -> ifBroken(session, id) != LeaseVerdict.LOST)
+                        .filter(
+                                id ->
+                                        ifBroken(session, id, request.getByContents())
+                                                != LeaseVerdict.LOST)
                         .map(LeaseNeed::write)
                         .toList();
         leases.beginResume(
@@ -144,14 +147,21 @@ public final class ResumeService {
         return reply.build();
     }
 
-    /** The verdict on a lease that was broken, and is granted again. */
-    private LeaseVerdict ifBroken(Session session, InodeId id) {
+    /**
+     * The verdict on a lease that was broken, and is granted again.
+     *
+     * @param byContents false for a mount of 0.2.0, which loses a file after any change of it
+     */
+    private LeaseVerdict ifBroken(Session session, InodeId id, boolean byContents) {
+        long epoch = table.suspendedAt(session.id());
         return log.read(
                 tables -> {
-                    if (!Suspensions.isChanged(tables, id, table.suspendedAt(session.id()))) {
+                    if (!Suspensions.isChanged(tables, id, epoch)) {
                         return LeaseVerdict.UNCHANGED;
                     }
-                    return tables.inode(id) instanceof InodeRow row && row.isDirectory()
+                    boolean isDirectory =
+                            tables.inode(id) instanceof InodeRow row && row.isDirectory();
+                    return isDirectory || (byContents && !Suspensions.isWritten(tables, id, epoch))
                             ? LeaseVerdict.CHANGED
                             : LeaseVerdict.LOST;
                 });
@@ -172,7 +182,10 @@ public final class ResumeService {
             LeaseState held = leases.held(session.id(), id);
             LeaseVerdict verdict;
             if (held.mode().covers(claimed.getWrite() ? LeaseMode.WRITE : LeaseMode.READ)) {
-                verdict = wasBroken(session, held) ? ifBroken(session, id) : LeaseVerdict.KEPT;
+                verdict =
+                        wasBroken(session, held)
+                                ? ifBroken(session, id, request.getByContents())
+                                : LeaseVerdict.KEPT;
             } else {
                 // No other session knows an inode whose creation is still in the queue.
                 verdict =
@@ -194,28 +207,39 @@ public final class ResumeService {
         CallAnswers.send(rpc, log.syncRead().thenApply(_ -> reply.build()));
     }
 
-    /** Whether a session that resumes has lost its locks on this inode. */
-    boolean hasLostLocks(Session session, InodeId inode) {
-        return isResuming(session)
-                && !locks.holds(session.id(), inode)
-                && ifBroken(session, inode) != LeaseVerdict.UNCHANGED;
+    /**
+     * Whether a session that resumes has lost its locks on this inode.
+     *
+     * @param onlyShared whether all of them are shared, so that other shared locks are no conflict
+     */
+    boolean hasLostLocks(Session session, InodeId inode, boolean onlyShared) {
+        if (!isResuming(session) || locks.holds(session.id(), inode)) {
+            return false;
+        }
+        long epoch = table.suspendedAt(session.id());
+        return log.read(
+                tables ->
+                        onlyShared
+                                ? Suspensions.isWritten(tables, inode, epoch)
+                                : Suspensions.isChanged(tables, inode, epoch));
     }
 
     /**
      * Whether an inode may be locked now. Otherwise stamps it, and runs {@code again} when that is
      * durable.
      */
-    boolean isStampedElse(RpcRequest rpc, InodeId inode, Runnable again) {
+    boolean isStampedElse(RpcRequest rpc, InodeId inode, boolean exclusive, Runnable again) {
+        var stamping = new StampTransaction(inode, exclusive);
         long stamp = log.read(tables -> tables.counter(Counter.SUSPENDED_AT));
-        if (inode.isInSnapshot() || durableStamps.getOrDefault(inode, 0L) >= stamp) {
+        if (inode.isInSnapshot() || durableStamps.getOrDefault(stamping, 0L) >= stamp) {
             return true;
         }
         var _ =
-                log.submit(new StampTransaction(inode))
+                log.submit(stamping)
                         .thenCompose(_ -> log.syncRead())
                         .thenRunAsync(
                                 () -> {
-                                    durableStamps.put(inode, stamp);
+                                    durableStamps.put(stamping, stamp);
                                     again.run();
                                 },
                                 context.executor())

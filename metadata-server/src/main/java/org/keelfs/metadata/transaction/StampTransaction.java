@@ -9,13 +9,15 @@ import org.keelfs.schema.Tables;
 /**
  * Stamps an inode before a session locks it ({@link Suspensions}). Answers whether the inode
  * exists.
+ *
+ * @param exclusive whether the lock conflicts with shared locks too
  */
-public record StampTransaction(InodeId inode) implements Transaction<Boolean> {
+public record StampTransaction(InodeId inode, boolean exclusive) implements Transaction<Boolean> {
     @Override
     public Boolean apply(Tables tables) {
         InodeRow row = tables.inode(inode);
         if (row != null) {
-            var _ = Suspensions.stamp(tables, row);
+            var _ = Suspensions.stamp(tables, row, exclusive);
         }
         return row != null;
     }

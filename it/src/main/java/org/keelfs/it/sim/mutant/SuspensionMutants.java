@@ -169,7 +169,8 @@ final class SuspensionMutants {
                                 services.log()
                                         .submit(
                                                 new StampTransaction(
-                                                        new InodeId(reply.getLease().getInode())));
+                                                        new InodeId(reply.getLease().getInode()),
+                                                        true));
                     }
                     return message;
                 });
