@@ -22,6 +22,7 @@ import org.keelfs.cli.files.GetCommand;
 import org.keelfs.cli.files.LsCommand;
 import org.keelfs.cli.files.PutCommand;
 import org.keelfs.cli.mount.BenchCommand;
+import org.keelfs.cli.mount.JobCommand;
 import org.keelfs.cli.mount.MountCommand;
 import org.keelfs.cli.mount.NfsCommand;
 import org.keelfs.cli.mount.SyncCommand;
@@ -96,6 +97,7 @@ import picocli.CommandLine.Command;
             MetadataServersCommand.class,
             HealCommand.class,
             SessionCommand.class,
+            JobCommand.class,
             FsckCommand.class,
             AuditLogCommand.class,
             BenchCommand.class,

@@ -4,12 +4,14 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.client.activity.MountInspector;
 import org.keelfs.client.activity.MountInspector.Wait;
+import org.keelfs.client.job.StoppedJob;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -19,7 +21,7 @@ import picocli.CommandLine.Parameters;
         name = "waits",
         footer = "%nExample: keelfs waits /mnt/keelfs",
         description = {
-            "Says what the programs on a mount wait for.",
+            "Says what the programs on a mount wait for, and names stopped jobs.",
             "Users other than root see their own programs."
         })
 public final class WaitsCommand implements Callable<Integer> {
@@ -33,8 +35,11 @@ public final class WaitsCommand implements Callable<Integer> {
     public Integer call() throws IOException {
         Path mountPoint = MountTable.mountOf(directory);
         List<Wait> waits = MountAnswers.ask(mountPoint, MountInspector.WAITS, Wait[].class);
+        List<StoppedJob> stopped = JobCommand.stoppedOn(mountPoint);
         if (json) {
-            JsonOutput.print(waits);
+            JsonOutput.print(
+                    Stream.concat(waits.stream(), stopped.stream().map(WaitsCommand::asWait))
+                            .toList());
             return ExitCode.OK;
         }
         if (waits.isEmpty()) {
@@ -51,6 +56,17 @@ public final class WaitsCommand implements Callable<Integer> {
                     wait.seconds(),
                     Printable.of(wait.waitsFor()));
         }
+        stopped.forEach(job -> JobCommand.print(job, mountPoint));
         return ExitCode.OK;
+    }
+
+    private static Wait asWait(StoppedJob job) {
+        return new Wait(
+                job.job(),
+                job.program(),
+                "stopped job",
+                "/",
+                0,
+                "keelfs job release, because " + job.reason());
     }
 }

@@ -19,6 +19,8 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.Release;
 import org.keelfs.client.activity.Activity.Done;
 import org.keelfs.client.activity.Activity.Kind;
+import org.keelfs.client.job.Jobs;
+import org.keelfs.client.job.StoppedJob;
 import org.keelfs.metrics.Latencies;
 import org.keelfs.model.Name;
 import org.keelfs.wire.MessageLimits;
@@ -63,6 +65,15 @@ public final class MountInspector implements Inspector {
      * Only for root and the owner of the mount.
      */
     public static final String TRACE = "system.keelfs.trace.";
+
+    /** Extended attribute with the stopped jobs, a JSON list of {@link StoppedJob}. */
+    public static final String JOBS = "system.keelfs.jobs";
+
+    /**
+     * Prefix of extended attributes that release a stopped job when they are read. The job's ID
+     * follows, or 0 for the job of the reader. The value is a JSON list with the released job.
+     */
+    public static final String RELEASE_JOB = JOBS + ".release.";
 
     /** XATTR_SIZE_MAX of Linux. */
     private static final int ANSWER_BYTES_MAX = 64 << 10;
@@ -162,7 +173,9 @@ public final class MountInspector implements Inspector {
                 || (isOfRoot
                         && (text.equals(WAITS)
                                 || text.equals(PROCESSES)
-                                || text.startsWith(TRACE)));
+                                || text.startsWith(TRACE)
+                                || text.equals(JOBS)
+                                || text.startsWith(RELEASE_JOB)));
     }
 
     /**
@@ -187,6 +200,16 @@ public final class MountInspector implements Inspector {
                                 true)
                         : processes(uid);
         return toJson(answer);
+    }
+
+    /** Answers {@link #JOBS} or {@link #RELEASE_JOB} for this user and thread. Never waits. */
+    public byte[] answerAbout(Jobs jobs, Name question, int uid, int thread) {
+        if (question.toString().equals(JOBS)) {
+            return toJson(jobs.stopped(uid, thread).stream().limit(ANSWERS_MAX).toList());
+        }
+        String id = question.toString().substring(RELEASE_JOB.length());
+        FsException.require(id.matches("[0-9]{1,9}"), Errno.ENOENT, "not the ID of a job");
+        return toJson(List.of(jobs.release(Integer.parseInt(id), uid, thread)));
     }
 
     private byte[] trace(String cursor) {

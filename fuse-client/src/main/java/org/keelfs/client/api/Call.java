@@ -15,13 +15,20 @@ import org.keelfs.model.LinuxCapability;
  *
  * @param pid process id for messages and locks, 0 if unknown
  * @param umask the umask of the caller, for calls that create inodes
+ * @param job the caller's job, which the file system looks up for calls that change or lock
+ *     something
  */
-public record Call(Caller caller, int pid, int umask, boolean mayBlock) {
+public record Call(Caller caller, int pid, int umask, boolean mayBlock, Job job) {
     /**
      * Answers the program with an error while the call goes on. Bound by the adapter for the thread
      * of the call.
      */
     public static final ScopedValue<Consumer<Errno>> EARLY_ANSWER = ScopedValue.newInstance();
+
+    /** A call as an adapter makes it, before its job is known. */
+    public Call(Caller caller, int pid, int umask, boolean mayBlock) {
+        this(caller, pid, umask, mayBlock, Job.NONE);
+    }
 
     /**
      * The program need not wait for the end of a step that must not end half-way: later calls on
@@ -37,7 +44,12 @@ public record Call(Caller caller, int pid, int umask, boolean mayBlock) {
 
     /** A copy of this call with another caller. */
     public Call as(Caller other) {
-        return new Call(other, pid, umask, mayBlock);
+        return new Call(other, pid, umask, mayBlock, job);
+    }
+
+    /** A copy of this call that belongs to the given job. */
+    public Call in(Job other) {
+        return new Call(caller, pid, umask, mayBlock, other);
     }
 
     /** Whether to clear setuid and setgid, in calls where the kernel does not say this. */

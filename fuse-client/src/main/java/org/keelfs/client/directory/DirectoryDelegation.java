@@ -5,6 +5,7 @@ import org.keelfs.base.BoundedMap;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.api.Call;
+import org.keelfs.client.api.Job;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.lease.LeaseMode;
@@ -14,8 +15,12 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Decides when this mount takes over an existing directory, to create and remove names there
- * itself. This happens at the second change within a short time. The mount then gets the WRITE
- * lease and reads the names. Directories that it creates are its own from the start.
+ * itself. The mount then gets the WRITE lease and reads the names. Directories that it creates are
+ * its own from the start.
+ *
+ * <p>In a directory that has been quiet, the server decides the first few changes even if the mount
+ * owns the directory (rule 1 of docs/design/suspension.md). A lock that is taken with mkdir(2) or
+ * O_EXCL looks like any other new name, and it excludes other hosts only once the server has it.
  *
  * <p>Busy mounts take time slices with a directory. Where a time slice has few changes, the server
  * decides them in fewer messages. So the mount pauses after such time slices. Guarded by itself,
@@ -26,6 +31,18 @@ public final class DirectoryDelegation {
 
     /** Two changes within this time count as the beginning of many. */
     private static final long TOGETHER_NS = 2_000_000_000L;
+
+    /**
+     * Changes that the server decides after a directory has been quiet for {@link #TOGETHER_NS}.
+     * That covers a lock, a temporary file, its rename and the unlock, twice.
+     */
+    private static final int COMMITTED_CHANGES = 8;
+
+    /**
+     * After so many removals in a row, a thread is deleting files and not releasing a lock, so its
+     * further removals need no commit.
+     */
+    private static final int REMOVALS_IN_ROW = 2;
 
     /** A program in a loop makes its next change within this time, also on a busy host. */
     private static final long NEXT_CHANGE_NS = 3_000_000;
@@ -57,6 +74,10 @@ public final class DirectoryDelegation {
     private static final class Seen {
         long lastChangeNs = Long.MIN_VALUE / 2;
         long pauseEndNs = Long.MIN_VALUE / 2;
+
+        /** Changes that the server must still decide before the mount may. */
+        int commitsLeft;
+
         int changesInTimeSlice;
         int shortTimeSlices;
 
@@ -64,11 +85,16 @@ public final class DirectoryDelegation {
         boolean shared;
     }
 
+    /** The removals that a thread has made since its last other change or pause. */
+    private record Removals(int count, long lastNs) {}
+
     private final NamespaceWriter names;
     private final Leases leases;
 
     private final DirectoryOperations directories;
     private final Map<InodeId, Seen> seen = BoundedMap.fifo(REMEMBERED_MAX);
+
+    private final Map<Integer, Removals> removalsByThread = BoundedMap.fifo(REMEMBERED_MAX);
 
     public DirectoryDelegation(
             Leases leases, NamespaceWriter writer, DirectoryOperations directories) {
@@ -80,8 +106,54 @@ public final class DirectoryDelegation {
     /**
      * Does all that may wait, before commands that change these directories. Takes them over where
      * that pays off.
+     *
+     * @return false when the server must decide the commands
      */
-    public void beforeChange(Call call, InodeId one, InodeId other) {
+    public boolean beforeChange(Call call, InodeId one, InodeId other) {
+        synchronized (this) {
+            removalsByThread.remove(call.pid());
+        }
+        return !mustCommit(call, one, other) && prepare(call, one, other);
+    }
+
+    /** Like {@link #beforeChange}, for unlink(2) and rmdir(2). */
+    public boolean beforeRemoval(Call call, InodeId directory) {
+        return (skipsCommit(call, directory) || !mustCommit(call, directory, directory))
+                && prepare(call, directory, directory);
+    }
+
+    /** A removal has succeeded. */
+    public synchronized void onRemoved(Call call) {
+        long nowNs = System.nanoTime();
+        removalsByThread.put(
+                call.pid(),
+                new Removals(Math.min(removalsInRow(call, nowNs) + 1, REMOVALS_IN_ROW), nowNs));
+    }
+
+    private int removalsInRow(Call call, long nowNs) {
+        return removalsByThread.get(call.pid()) instanceof Removals last
+                        && nowNs - last.lastNs <= TOGETHER_NS
+                ? last.count
+                : 0;
+    }
+
+    /**
+     * Whether the caller is removing many names. The commits that are due stay due for other calls.
+     */
+    private synchronized boolean skipsCommit(Call call, InodeId directory) {
+        long nowNs = System.nanoTime();
+        boolean skips = call.job().canBeStopped() && removalsInRow(call, nowNs) == REMOVALS_IN_ROW;
+        if (skips) {
+            int left = commitsLeft(directory, nowNs);
+            seen.computeIfAbsent(directory, _ -> new Seen()).commitsLeft = left;
+        }
+        return skips;
+    }
+
+    private boolean prepare(Call call, InodeId one, InodeId other) {
+        if (!names.isEnabled()) {
+            return false;
+        }
         if (!names.hasRoom()) {
             call.beforeWait();
             names.awaitRoom();
@@ -90,11 +162,47 @@ public final class DirectoryDelegation {
         if (!other.equals(one)) {
             beforeChange(call, other);
         }
+        return true;
     }
 
-    /** Many changes of this directory are about to come. The first one takes it over. */
+    /** Whether the server must decide a change of these directories. If so, counts the change. */
+    private synchronized boolean mustCommit(Call call, InodeId one, InodeId other) {
+        long nowNs = System.nanoTime();
+        boolean commits =
+                call.job().canBeStopped()
+                        ? commitsLeft(one, nowNs) > 0 || commitsLeft(other, nowNs) > 0
+                        : call.job().equals(Job.GATEWAY);
+        if (commits) {
+            call.beforeWait();
+            countCommit(one, nowNs);
+            if (!other.equals(one)) {
+                countCommit(other, nowNs);
+            }
+        }
+        return commits;
+    }
+
+    private int commitsLeft(InodeId directory, long nowNs) {
+        return seen.get(directory) instanceof Seen s && nowNs - s.lastChangeNs <= TOGETHER_NS
+                ? s.commitsLeft
+                : COMMITTED_CHANGES;
+    }
+
+    private void countCommit(InodeId directory, long nowNs) {
+        int left = commitsLeft(directory, nowNs);
+        Seen s = seen.computeIfAbsent(directory, _ -> new Seen());
+        s.commitsLeft = Math.max(0, left - 1);
+        s.lastChangeNs = nowNs;
+    }
+
+    /**
+     * Many changes of this directory are about to come, because it is new or is being removed. The
+     * first one takes it over.
+     */
     public synchronized void expectChanges(InodeId directory) {
-        seen.computeIfAbsent(directory, _ -> new Seen()).lastChangeNs = System.nanoTime();
+        Seen s = seen.computeIfAbsent(directory, _ -> new Seen());
+        s.lastChangeNs = System.nanoTime();
+        s.commitsLeft = 0;
     }
 
     /** Whether another mount keeps taking the directory after a few changes of this one. */
@@ -105,9 +213,7 @@ public final class DirectoryDelegation {
     }
 
     private void beforeChange(Call call, InodeId directory) {
-        if (!names.isEnabled()) {
-            return;
-        }
+
         boolean owned = directories.isOwned(directory);
         if (!owned) {
             call.beforeWait();
@@ -138,7 +244,7 @@ public final class DirectoryDelegation {
         Seen s = seen.get(directory);
         long now = System.nanoTime();
         return s != null
-                && (s.shared || !onlyIfShared)
+                && ((s.shared && s.commitsLeft == 0) || !onlyIfShared)
                 && now - s.lastChangeNs <= changedWithinNs
                 && now - s.pauseEndNs >= 0;
     }

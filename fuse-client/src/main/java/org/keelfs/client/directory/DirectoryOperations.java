@@ -96,7 +96,7 @@ public final class DirectoryOperations {
         try (FileState state = states.locked(call, inode)) {
             // An open directory outlives its name, as a file does.
             state.onOpen(false, false);
-            var handle = new FileHandle(inode, 0, false, state.errors.toldBefore());
+            var handle = new FileHandle(inode, call.job(), 0, false, state.errors.toldBefore());
             return new Opened(handles.add(handle), false, false, false);
         }
     }

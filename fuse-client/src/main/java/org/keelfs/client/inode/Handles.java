@@ -6,8 +6,10 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.BoundedMap;
+import org.keelfs.client.api.Job;
 import org.keelfs.client.api.OpenFlags;
 import org.keelfs.model.InodeId;
 
@@ -16,6 +18,10 @@ public final class Handles {
     /** An open file, and the write-back errors that were reported through it. */
     public static final class FileHandle {
         public final InodeId inode;
+
+        /** The job that opened a writable handle. Stores into mapped pages count for this job. */
+        public final Job job;
+
         final int flags;
 
         private final long openedNs = System.nanoTime();
@@ -29,7 +35,8 @@ public final class Handles {
         /** Whether its lease was prefetched, and no write has come through it since. */
         volatile boolean prefetchUnused;
 
-        public FileHandle(InodeId inode, int flags, boolean cached, int errorsSeen) {
+        public FileHandle(InodeId inode, Job job, int flags, boolean cached, int errorsSeen) {
+            this.job = job;
             this.inode = inode;
             this.flags = flags;
             this.cached = cached;
@@ -97,6 +104,11 @@ public final class Handles {
     /** The server has dropped all pins of the session, so open files need new ones. */
     public void onSessionLost() {
         awaitingPin.addAll(files.values());
+    }
+
+    /** All handles that are open for writing. */
+    public Stream<FileHandle> writable() {
+        return files.values().stream().filter(FileHandle::isWritable);
     }
 
     /** The first writable handles with a higher number, each with its inode. */

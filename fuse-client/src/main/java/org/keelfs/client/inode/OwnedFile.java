@@ -20,9 +20,6 @@ public final class OwnedFile {
     /** A truncation under this lease has told the size to the kernel. */
     public volatile boolean wasTruncated;
 
-    /** All changes before this time are saved, by {@link System#nanoTime}. */
-    public volatile long unsavedSinceNs = System.nanoTime();
-
     private volatile long size;
 
     /** Sectors that the file uses at the nodes. */

@@ -2,6 +2,7 @@ package org.keelfs.client.inode;
 
 import java.util.List;
 import java.util.Objects;
+import org.keelfs.client.api.Job;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.data.FileData;
 import org.keelfs.client.lease.Leases;
@@ -18,7 +19,7 @@ public record Pins(
         FileStates states) {
     /** Pins a file with a locked state. Waits for the server. ESTALE: the file is gone. */
     public void pin(FileState state) {
-        var _ = writer.submitOne(writer.issuePin(state.inode, true));
+        var _ = writer.submitOne(Job.NONE, writer.issuePin(state.inode, true));
         state.handles.pinned(true);
         state.handles.pinAcknowledged();
     }

@@ -10,6 +10,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
 import org.keelfs.client.api.Call;
+import org.keelfs.client.api.Job;
 import org.keelfs.client.data.FileData;
 import org.keelfs.client.lease.AwaitedUse;
 import org.keelfs.client.namespace.NamespaceWriter;
@@ -189,7 +190,7 @@ public final class WriteBacks {
         List<IssuedCommand> commands = List.of(command(state.inode, taken));
         boolean sent = false;
         try {
-            sent = writer.tryLocal(commands, new AwaitedUse()) != null;
+            sent = writer.tryLocal(Job.NONE, commands, new AwaitedUse()) != null;
         } catch (FsException e) {
             LOG.debug("{}: its size is refused here: {}", state.inode, e.getMessage());
         }

@@ -93,7 +93,8 @@ final class LeaseReclaim {
         var request =
                 ReclaimLeasesRequest.newBuilder()
                         .setSession(server.session())
-                        .setServerIncarnation(server.incarnation());
+                        .setServerIncarnation(server.incarnation())
+                        .setByContents(true);
         for (Held lease : leases) {
             request.addLeases(
                     ReclaimedLease.newBuilder()

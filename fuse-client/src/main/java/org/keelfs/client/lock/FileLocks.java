@@ -50,8 +50,9 @@ public final class FileLocks {
      */
     public FileLocks(
             MetadataSession session, Executor blocking, int host, long operationTimeoutMs) {
-        this.calls = new LockCalls(session, blocking);
-        this.inodes = new LockedInodes(calls, blocking, host);
+        var barrier = new UnlockBarrier(session, blocking);
+        this.calls = new LockCalls(session, barrier, blocking);
+        this.inodes = new LockedInodes(calls, barrier, blocking, host);
         this.host = host;
         this.deadlines = new Deadlines(operationTimeoutMs, session.deadlines().progress());
     }
@@ -92,7 +93,7 @@ public final class FileLocks {
             if (s.own.holdsAny(wanted)
                     && !s.own.holds(wanted)
                     && (!want.exclusive() || want.kind() == LockKind.FLOCK)) {
-                s.onRelease();
+                s.holders.onRelease(wanted.owner(), true);
             }
             return calls.isInTime() && tryLockHere(s, want, wanted);
         }
@@ -357,7 +358,7 @@ public final class FileLocks {
             if (full && s.own.wouldSplit(released)) {
                 throw new FsException(Errno.ENOLCK);
             }
-            s.onRelease();
+            s.beforeUnlock(released);
             if (!s.delegated) {
                 return false;
             }
@@ -407,6 +408,16 @@ public final class FileLocks {
         }
     }
 
+    /** Whether a lock is held through this handle. Never waits. */
+    public boolean isLocking(InodeId inode, long handle) {
+        if (!(inodes.find(inode) instanceof LockedInode s)) {
+            return false;
+        }
+        synchronized (s) {
+            return s.isLocking(handle);
+        }
+    }
+
     /** Waits until the server knows which locks were released. */
     public void finishClose(InodeId inode) {
         LockedInode s = inodes.locked(inode);
@@ -425,17 +436,16 @@ public final class FileLocks {
      * tells the server, before any other request about this inode.
      */
     public void release(InodeId inode, long handle) {
-        inodes.onReleased(handle);
-        LockedInode s = inodes.find(inode);
-        if (s == null) {
-            return;
-        }
-        synchronized (s) {
-            s.release(handle).forEach(s::giveUp);
-            grantReleased(s);
-            if (!s.unsentOps.isEmpty()) {
-                calls.finishLater(s);
+        if (inodes.find(inode) instanceof LockedInode s) {
+            synchronized (s) {
+                s.release(handle).forEach(s::giveUp);
+                grantReleased(s);
+                if (!s.unsentOps.isEmpty()) {
+                    calls.finishLater(s);
+                }
             }
         }
+        // Only now can the handle lose no further lock.
+        inodes.onReleased(handle);
     }
 }

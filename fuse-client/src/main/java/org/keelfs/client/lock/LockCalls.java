@@ -39,13 +39,15 @@ final class LockCalls {
     private static final long RETRY_PAUSE_MS = 500;
 
     private final MetadataSession session;
+    private final UnlockBarrier barrier;
     private final Executor blocking;
     private final AtomicLong sequence = new AtomicLong();
 
     /** The last session that was lost. It stays the current one until there is a new one. */
     private volatile long lostSession;
 
-    LockCalls(MetadataSession session, Executor blocking) {
+    LockCalls(MetadataSession session, UnlockBarrier barrier, Executor blocking) {
+        this.barrier = barrier;
         this.session = session;
         this.blocking = blocking;
     }
@@ -115,6 +117,7 @@ final class LockCalls {
     }
 
     private @Nullable LockAnswer send(LockedInode s, Sent sent) {
+        barrier.await(s);
         while (true) {
             // When the session is lost, this waits until there is a new one.
             LockReply reply = call(s.inode, sent.session, sent);
@@ -178,14 +181,18 @@ final class LockCalls {
     /**
      * Reclaims locks, outside the order of requests. Null: there was no answer, and the caller
      * reclaims again.
+     *
+     * @param onlyShared whether no job relies on an exclusive lock of this inode
      */
-    @Nullable LockAnswer reclaim(LockedInode s, LockOp.Reclaim op, RestartedServer server) {
+    @Nullable LockAnswer reclaim(
+            LockedInode s, LockOp.Reclaim op, boolean onlyShared, RestartedServer server) {
         LockRequest.Builder request =
                 LockRequest.newBuilder()
                         .setSession(server.session())
                         .setSequence(sequence.incrementAndGet())
                         .setInode(s.inode.value())
-                        .setServerIncarnation(server.incarnation());
+                        .setServerIncarnation(server.incarnation())
+                        .setOnlyShared(onlyShared);
         LockCodec.encode(op, request);
         LockReply reply = server.ask(Rpcs.LOCK, request.build());
         return reply == null ? null : LockCodec.decode(reply);

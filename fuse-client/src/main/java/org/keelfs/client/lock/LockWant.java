@@ -1,5 +1,6 @@
 package org.keelfs.client.lock;
 
+import org.keelfs.client.api.Job;
 import org.keelfs.lock.LockKind;
 import org.keelfs.lock.LockOwner;
 import org.keelfs.lock.RangeLock;
@@ -13,6 +14,7 @@ import org.keelfs.model.SessionId;
  * @param exclusive a write lock, else a read lock
  * @param end last byte; {@link RangeLock#END_MAX}: to the end, however the file grows
  * @param waits whether the call may wait for the lock
+ * @param job relies on the lock once it is granted
  */
 public record LockWant(
         InodeId inode,
@@ -23,7 +25,8 @@ public record LockWant(
         long start,
         long end,
         int pid,
-        boolean waits) {
+        boolean waits,
+        Job job) {
     LockOwner owner(long session) {
         return owner(session, kind, kind == LockKind.FLOCK ? handle : owner);
     }

@@ -1,6 +1,7 @@
 package org.keelfs.client.lock;
 
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -9,8 +10,8 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.IntConsumer;
-import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.client.lock.LockHolders.Holder;
 import org.keelfs.lock.InodeLocks;
 import org.keelfs.lock.LockKind;
 import org.keelfs.lock.LockOp;
@@ -86,10 +87,7 @@ final class LockedInode {
 
     long lastSequence;
 
-    /** When a program has last released a lock under the present delegation, or null. */
-    private @Nullable Long releasedNs;
-
-    private final LongConsumer exposed;
+    final LockHolders holders = new LockHolders();
 
     @Nullable Sent sent;
 
@@ -106,14 +104,8 @@ final class LockedInode {
     /**
      * @param table of which this is an entry
      * @param ranges gets each change of the number of locked ranges
-     * @param exposed gets the time of each release that another mount may have followed with a lock
      */
-    LockedInode(
-            InodeId inode,
-            ConcurrentHashMap<InodeId, LockedInode> table,
-            IntConsumer ranges,
-            LongConsumer exposed) {
-        this.exposed = exposed;
+    LockedInode(InodeId inode, ConcurrentHashMap<InodeId, LockedInode> table, IntConsumer ranges) {
         this.own = new InodeLocks((_, change) -> ranges.accept(change));
         this.inode = inode;
         this.table = table;
@@ -136,35 +128,41 @@ final class LockedInode {
                 && own.isIdle()
                 && waiters.isEmpty()
                 && sent == null
-                && unsentOps.isEmpty();
+                && unsentOps.isEmpty()
+                && holders.released().isEmpty();
     }
 
     /** The lock of a program is granted. */
     void got(LockWant want, RangeLock lock) {
+        holders.onGranted(lock.owner(), want.job(), lock.exclusive());
         own.put(lock);
         byHandle.computeIfAbsent(want.handle(), _ -> new LinkedHashSet<>()).add(lock.owner());
     }
 
-    /** A program releases or converts a lock. What it has changed under the lock may be unsent. */
-    void onRelease() {
-        if (delegated) {
-            releasedNs = System.nanoTime();
-        } else {
-            exposed.accept(System.nanoTime());
-        }
+    /**
+     * A program is about to unlock this range. What it has changed under the lock may be unsaved.
+     */
+    void beforeUnlock(RangeLock range) {
+        LockOwner owner = range.owner();
+        boolean keepsSome =
+                (range.start() > 0
+                                && own.holdsAny(
+                                        new RangeLock(owner, false, 0, range.start() - 1, 0)))
+                        || (range.end() < RangeLock.END_MAX
+                                && own.holdsAny(
+                                        new RangeLock(
+                                                owner,
+                                                false,
+                                                range.end() + 1,
+                                                RangeLock.END_MAX,
+                                                0)));
+        holders.onRelease(owner, keepsSome);
     }
 
-    /** Whether the delegation keeps other mounts from a lock that was released. */
-    boolean guardsRelease() {
-        return delegated && releasedNs != null;
-    }
-
+    /** From now on the server grants the locks, also to the calls that wait here. */
     void endDelegation() {
         delegated = false;
-        if (releasedNs != null) {
-            exposed.accept(releasedNs);
-            releasedNs = null;
-        }
+        stopLocalWaits();
     }
 
     /** Grants released locks to the calls that wait here. */
@@ -213,8 +211,8 @@ final class LockedInode {
     /** Releases all locks of the owner. Without a delegation the server must still hear of it. */
     void giveUp(LockOwner owner) {
         forgetOwner(owner);
+        holders.onRelease(owner, false);
         if (own.holdsAny(owner)) {
-            onRelease();
             own.remove(owner);
             if (!delegated) {
                 unsentOps.add(new LockOp.Unlock(owner, 0, RangeLock.END_MAX));
@@ -265,27 +263,32 @@ final class LockedInode {
         return op instanceof LockOp.Unlock unlock && unlock.range().owner().equals(owner);
     }
 
-    /** The handles that have locks. */
-    List<Long> lockingHandles() {
-        return byHandle.entrySet().stream()
-                .filter(entry -> entry.getValue().stream().anyMatch(own::holdsAny))
-                .map(Map.Entry::getKey)
-                .toList();
+    boolean isLocking(long handle) {
+        return byHandle.getOrDefault(handle, Set.of()).stream().anyMatch(own::holdsAny);
     }
 
-    /** All locks are lost. Returns the handles that had some. */
-    List<Long> lose() {
-        List<Long> handles = lockingHandles();
-        if (!handles.isEmpty()) {
-            onRelease();
-        }
-        stopLocalWaits();
+    /** A lock that a job held through a handle until it was lost. */
+    record LostLock(long handle, @Nullable Holder holder) {}
+
+    /** Forgets who holds the present locks, because these are lost. Returns their holders. */
+    List<LostLock> takeHolders() {
+        List<LostLock> lost = new ArrayList<>();
+        Map<LockOwner, Holder> all = holders.takeHolders();
+        byHandle.forEach(
+                (handle, owners) ->
+                        owners.stream()
+                                .filter(own::holdsAny)
+                                .forEach(owner -> lost.add(new LostLock(handle, all.get(owner)))));
+        return lost;
+    }
+
+    /** All locks are lost, and the server knows none of them. */
+    void clear() {
+        endDelegation();
         own.held().forEach(own::remove);
         byHandle.clear();
-        endDelegation();
         sent = null;
         unsentOps.clear();
         waiters.values().forEach(Waiter::wakeToAskAgain);
-        return handles;
     }
 }

@@ -2,15 +2,17 @@ package org.keelfs.client.lock;
 
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.OptionalLong;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FsException;
+import org.keelfs.client.lock.LockHolders.Holder;
+import org.keelfs.client.lock.LockedInode.LostLock;
 import org.keelfs.client.lock.LockedInode.Waiter;
 import org.keelfs.client.meta.RestartedServer;
 import org.keelfs.lock.LockAnswer;
@@ -30,20 +32,26 @@ public final class LockedInodes {
     private static final Logger LOG = LoggerFactory.getLogger(LockedInodes.class);
 
     private final LockCalls calls;
+    private final UnlockBarrier barrier;
     private final Executor blocking;
     private final int host;
     private final ConcurrentHashMap<InodeId, LockedInode> inodes = new ConcurrentHashMap<>();
     private final AtomicLong lastWaiter = new AtomicLong();
     private final LongAdder ranges = new LongAdder();
-    private final AtomicLong exposedNs = new AtomicLong(Long.MIN_VALUE);
 
-    /** Handles whose locks were lost, with the processes that still rely on the locks. */
-    private final Map<Long, List<Integer>> lostHandles = new ConcurrentHashMap<>();
+    /** Open handles whose locks were lost. */
+    private final Set<Long> lostHandles = ConcurrentHashMap.newKeySet();
 
-    LockedInodes(LockCalls calls, Executor blocking, int host) {
+    LockedInodes(LockCalls calls, UnlockBarrier barrier, Executor blocking, int host) {
         this.calls = calls;
+        this.barrier = barrier;
         this.blocking = blocking;
         this.host = host;
+    }
+
+    /** Connects the locks with the changes that they guard. Called once, before the first lock. */
+    public void connect(LockedChanges changes) {
+        barrier.connect(changes);
     }
 
     /** Locked ranges of all inodes. */
@@ -52,12 +60,7 @@ public final class LockedInodes {
     }
 
     boolean isLost(long handle) {
-        return !lostHandles.isEmpty() && lostHandles.containsKey(handle);
-    }
-
-    /** The processes that have lost a lock, until they close its handle. */
-    public List<Integer> processesWithLostLocks() {
-        return lostHandles.values().stream().flatMap(List::stream).distinct().toList();
+        return !lostHandles.isEmpty() && lostHandles.contains(handle);
     }
 
     void onReleased(long handle) {
@@ -120,41 +123,68 @@ public final class LockedInodes {
     void handOver(LockedInode s, boolean always) {
         // The answer to an open request may be a delegation.
         calls.finish(s);
-        List<RangeLock> locks;
         synchronized (s) {
             if (!s.delegated && !always) {
                 return;
             }
             s.endDelegation();
-            s.stopLocalWaits();
-            locks = s.own.held();
+            // Locks that are released from now on are unlocked after the hand-over.
+            s.unsentOps.add(new LockOp.HandOver(s.own.held()));
         }
-        var _ = calls.request(s, new LockOp.HandOver(locks));
+        try {
+            calls.finish(s);
+        } catch (FsException e) {
+            calls.finishLater(s);
+            throw e;
+        }
     }
 
-    /** The session is gone, and all locks with it. Called before there is a new session. */
+    /**
+     * The session is gone, and all locks and unsaved changes with it. Called before there is a new
+     * session.
+     */
     public void onSessionLost() {
         calls.onSessionLost();
         for (LockedInode s : inodes.values()) {
-            boolean _ = lose(s);
+            synchronized (s) {
+                var _ = stopHolders(s);
+                s.holders.forget(s.holders.released());
+                s.clear();
+            }
         }
     }
 
-    /** Returns whether a program had locks. */
-    private boolean lose(LockedInode s) {
-        synchronized (s) {
-            return markLost(s, s.own.held(), s.lose());
-        }
-    }
-
-    private boolean markLost(LockedInode s, List<RangeLock> held, List<Long> handles) {
-        if (!handles.isEmpty()) {
+    /**
+     * Stops the jobs that hold locks on this inode, and returns them. The caller has the monitor.
+     */
+    private List<LostLock> stopHolders(LockedInode s) {
+        List<LostLock> lost = s.takeHolders();
+        if (!lost.isEmpty()) {
             LOG.error("{}: file locks are lost; their handles get EIO from now on", s.inode);
-            List<Integer> processes =
-                    held.stream().map(lock -> (int) lock.process()).distinct().toList();
-            handles.forEach(handle -> lostHandles.put(handle, processes));
         }
-        return !handles.isEmpty();
+        for (LostLock lock : lost) {
+            lostHandles.add(lock.handle());
+            if (lock.holder() instanceof Holder holder) {
+                barrier.changes().stop(holder.job(), lock.handle());
+            }
+        }
+        return lost;
+    }
+
+    /** Drops the changes under lost locks. That can revoke other locks, so no monitor is held. */
+    private void discardChanges(List<LostLock> lost) {
+        for (LostLock lock : lost) {
+            if (lock.holder() instanceof Holder holder) {
+                barrier.changes().discard(holder.job(), holder.sinceNs());
+            }
+        }
+    }
+
+    private void discardChanges(LockedInode s, List<ReleasedLock> lost) {
+        lost.forEach(lock -> barrier.changes().discard(lock.job(), lock.sinceNs()));
+        synchronized (s) {
+            s.holders.forget(lost);
+        }
     }
 
     /**
@@ -163,41 +193,46 @@ public final class LockedInodes {
      */
     public void revoke(InodeId id) {
         if (find(id) instanceof LockedInode s) {
+            List<LostLock> lost;
             synchronized (s) {
-                if (markLost(s, s.own.held(), s.lockingHandles())) {
+                lost = stopHolders(s);
+                if (!lost.isEmpty()) {
                     s.own.held().forEach(lock -> s.giveUp(lock.owner()));
                     s.stopLocalWaits();
                     calls.finishLater(s);
                 }
             }
+            discardChanges(lost);
         }
-    }
-
-    /**
-     * The last time at which a program held a lock that another mount may have got since, by {@link
-     * System#nanoTime}.
-     */
-    public OptionalLong lastExposedNs() {
-        long ns = exposedNs.get();
-        return ns == Long.MIN_VALUE ? OptionalLong.empty() : OptionalLong.of(ns);
     }
 
     /** Reclaims all locks from a restarted server, within its grace period. Waits. */
     public void reclaimAll(RestartedServer server) {
-        reclaimAll(server, _ -> {});
+        reclaimAll(server, _ -> false, _ -> {});
     }
 
     /**
-     * The same, also after a suspension.
+     * Reclaims all locks from a server that has restarted, or has suspended the session. Waits.
      *
-     * @param onLost gets each inode on which programs have lost locks
+     * @param wasBroken whether the suspension has broken the lease of an inode
+     * @param onLost gets each inode on which programs have lost locks that they hold
      */
-    public void reclaimAll(RestartedServer server, Consumer<InodeId> onLost) {
+    public void reclaimAll(
+            RestartedServer server, Predicate<InodeId> wasBroken, Consumer<InodeId> onLost) {
         List<Runnable> reclaims = new ArrayList<>();
         for (LockedInode s : inodes.values()) {
-            LockOp.Reclaim op = reclaim(s, server.hasSuspended());
-            if (op != null) {
-                reclaims.add(() -> reclaim(s, op, server, onLost));
+            // The next holder of an exposed lock has missed a change if it could break its lease.
+            discardChanges(
+                    s,
+                    barrier.unsaved(s).stream()
+                            .filter(
+                                    lock ->
+                                            lock.exposed()
+                                                    && barrier.changes().unsaved(lock).stream()
+                                                            .anyMatch(wasBroken))
+                            .toList());
+            if (claimOf(s, server.hasSuspended()) instanceof Claim claim) {
+                reclaims.add(() -> reclaim(s, claim, server, onLost));
             }
         }
         RestartedServer.runAll(reclaims, blocking);
@@ -208,24 +243,62 @@ public final class LockedInodes {
         }
     }
 
-    private void reclaim(
-            LockedInode s, LockOp.Reclaim op, RestartedServer server, Consumer<InodeId> onLost) {
-        LockAnswer answer = calls.reclaim(s, op, server);
-        if (answer != null && answer.status() != Status.DONE && lose(s)) {
-            onLost.accept(s.inode);
+    /**
+     * @param onlyShared whether no job relies on an exclusive lock, held or released
+     */
+    private record Claim(LockOp.Reclaim op, boolean onlyShared) {}
+
+    /** Null if no job relies on the locks of this inode. */
+    private static @Nullable Claim claimOf(LockedInode s, boolean resumes) {
+        synchronized (s) {
+            // An idle delegation is not worth a reclaim, because all other mounts wait. After a
+            // suspension, another host may hold shared locks beside those of this mount.
+            boolean idle = s.own.isIdle() && !s.holders.guardsRelease();
+            if (idle || resumes) {
+                s.endDelegation();
+            }
+            if (idle) {
+                return null;
+            }
+            boolean onlyShared =
+                    s.own.held().stream().noneMatch(RangeLock::exclusive)
+                            && s.holders.released().stream().noneMatch(ReleasedLock::exclusive);
+            return new Claim(
+                    new LockOp.Reclaim(s.delegated ? List.of() : s.toReclaim(), s.delegated),
+                    onlyShared);
         }
     }
 
-    private static LockOp.@Nullable Reclaim reclaim(LockedInode s, boolean resumes) {
-        synchronized (s) {
-            if (s.own.isIdle() && !(resumes && s.guardsRelease())) {
-                // An idle delegation is not worth a reclaim, because all other mounts wait.
-                s.endDelegation();
-                return null;
+    private void reclaim(
+            LockedInode s, Claim claim, RestartedServer server, Consumer<InodeId> onLost) {
+        LockAnswer answer = calls.reclaim(s, claim.op, claim.onlyShared, server);
+        if (answer == null) {
+            return;
+        }
+        if (answer.status() != Status.DONE) {
+            lose(s, onLost);
+        } else if (!claim.op.delegated()) {
+            // The server has only the locks that are still held, and may grant the released ones.
+            List<ReleasedLock> released = barrier.unsaved(s);
+            synchronized (s) {
+                s.holders.expose(released);
             }
-            return s.delegated
-                    ? new LockOp.Reclaim(List.of(), true)
-                    : new LockOp.Reclaim(s.toReclaim(), false);
+            if (!released.isEmpty()) {
+                var _ = barrier.storeLater(released);
+            }
+        }
+    }
+
+    private void lose(LockedInode s, Consumer<InodeId> onLost) {
+        List<LostLock> held;
+        synchronized (s) {
+            held = stopHolders(s);
+            s.clear();
+        }
+        discardChanges(held);
+        discardChanges(s, barrier.unsaved(s));
+        if (!held.isEmpty()) {
+            onLost.accept(s.inode);
         }
     }
 
@@ -257,9 +330,15 @@ public final class LockedInodes {
         forgetIfIdle(s);
     }
 
-    /** Removes the inodes whose delegation has ended with a server or a session. Never waits. */
+    /**
+     * Forgets released locks whose changes are saved, and inodes whose delegation has ended with a
+     * server or a session. Never waits.
+     */
     public void sweep() {
-        inodes.values().forEach(this::forgetIfIdle);
+        for (LockedInode s : inodes.values()) {
+            var _ = barrier.unsaved(s);
+            forgetIfIdle(s);
+        }
     }
 
     private void forgetIfIdle(LockedInode s) {
@@ -282,8 +361,7 @@ public final class LockedInodes {
     }
 
     private LockedInode made(InodeId id) {
-        return new LockedInode(
-                id, inodes, ranges::add, ns -> exposedNs.accumulateAndGet(ns, Math::max));
+        return new LockedInode(id, inodes, ranges::add);
     }
 
     /** Releases an inode that {@link #locked} returned. */

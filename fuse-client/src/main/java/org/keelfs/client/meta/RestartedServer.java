@@ -124,7 +124,10 @@ public final class RestartedServer {
     private @Nullable ResumeReply step(
             Rpc<ResumeRequest, ResumeReply> method, Collection<InodeId> inodes) {
         var request =
-                ResumeRequest.newBuilder().setSession(session.id).setServerIncarnation(incarnation);
+                ResumeRequest.newBuilder()
+                        .setSession(session.id)
+                        .setServerIncarnation(incarnation)
+                        .setByContents(true);
         inodes.stream()
                 .limit(MessageLimits.RESUMED_MAX)
                 .forEach(inode -> request.addInodes(inode.value()));

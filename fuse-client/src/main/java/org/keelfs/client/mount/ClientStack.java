@@ -31,6 +31,7 @@ import org.keelfs.client.block.BlockDevices;
 import org.keelfs.client.block.BlockParts;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.data.BufferedFileData;
+import org.keelfs.client.job.Jobs;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.lock.FileLocks;
@@ -147,6 +148,7 @@ public final class ClientStack implements AutoCloseable {
             String directory,
             Activity activity,
             KernelCache kernel,
+            Jobs jobs,
             Deque<Runnable> closers)
             throws IOException {
         this.config = config;
@@ -188,14 +190,7 @@ public final class ClientStack implements AutoCloseable {
                 new ChunkIo(
                         quorum, new SessionLayouts(session, leases, names), nodes, timer, blocking);
         closers.push(io::close);
-        this.data =
-                new BufferedFileData(
-                        config.dataPath(session.volume().getChunkBytes(), timeoutMs),
-                        io,
-                        keys,
-                        names::areTruncationsKnownElseSend,
-                        blocking,
-                        timer);
+        this.data = newData(io, names, timeoutMs);
         closers.push(data::close);
         this.resumeGate = new ResumeGate(nodes, data);
         this.inspector = newInspector(directory, activity, io);
@@ -212,7 +207,7 @@ public final class ClientStack implements AutoCloseable {
                         cache,
                         data,
                         Clock.SYSTEM,
-                        new VfsOptions(config.accessRule(), config.syncClose()),
+                        new VfsOptions(config.accessRule(), config.syncClose(), jobs),
                         notifier,
                         kernel);
         this.checked = new CheckedFileSystem(vfs, session);
@@ -265,7 +260,7 @@ public final class ClientStack implements AutoCloseable {
     }
 
     /**
-     * {@link #open(MountConfig, ClientKind, String, Activity, KernelCache)} for a command.
+     * {@link #open(MountConfig, ClientKind, String, Activity, KernelCache, Jobs)} for a command.
      *
      * @param purpose stands in the place of the mounted directory in {@code keelfs status}
      */
@@ -275,7 +270,7 @@ public final class ClientStack implements AutoCloseable {
 
     /** The same for any client without an adapter. */
     public static ClientStack open(MountConfig config, ClientKind kind, String purpose) {
-        return open(config, kind, purpose, new Activity(List::of), KernelCache.NONE);
+        return open(config, kind, purpose, new Activity(List::of), KernelCache.NONE, Jobs.none());
     }
 
     /**
@@ -285,18 +280,20 @@ public final class ClientStack implements AutoCloseable {
      * @param directory where the volume is mounted, for people
      * @param activity of the adapter
      * @param kernel the adapter's view of the kernel's caches
+     * @param jobs of the processes that use the adapter
      */
     public static ClientStack open(
             MountConfig config,
             ClientKind kind,
             String directory,
             Activity activity,
-            KernelCache kernel) {
+            KernelCache kernel,
+            Jobs jobs) {
         var closers = new ArrayDeque<Runnable>();
         ClientStack stack = null;
         try {
-            stack = new ClientStack(config, kind, directory, activity, kernel, closers);
-            stack.startTasks();
+            stack = new ClientStack(config, kind, directory, activity, kernel, jobs, closers);
+            stack.startTasks(jobs);
             return stack;
         } catch (IOException e) {
             throw new FsException(Errno.EACCES, "certificates cannot be used: " + e.getMessage());
@@ -305,6 +302,16 @@ public final class ClientStack implements AutoCloseable {
                 closers.forEach(Runnable::run);
             }
         }
+    }
+
+    private BufferedFileData newData(ChunkIo io, NamespaceWriter names, long timeoutMs) {
+        return new BufferedFileData(
+                config.dataPath(session.volume().getChunkBytes(), timeoutMs),
+                io,
+                keeper.keys(),
+                names::areTruncationsKnownElseSend,
+                blocking,
+                timer);
     }
 
     private BlockParts newBlockParts(ChunkIo io) {
@@ -337,7 +344,7 @@ public final class ClientStack implements AutoCloseable {
                 keeper.keys().isPrivate());
     }
 
-    private void startTasks() {
+    private void startTasks(Jobs jobs) {
         // Each fsync(2) wakes this thread. A virtual one would wake two more threads of the JDK.
         daemon("keelfs-sender").newThread(vfs.sender()).start();
         var _ = timer.scheduleWithFixedDelay(nodes::probe, PROBE_S, PROBE_S, TimeUnit.SECONDS);
@@ -352,6 +359,7 @@ public final class ClientStack implements AutoCloseable {
                     while (!blocking.isShutdown()) {
                         LockSupport.parkNanos(INSPECTION_NS);
                         try {
+                            jobs.sweep();
                             inspector.watch();
                         } catch (RuntimeException e) {
                             LOG.warn("Cannot tell what programs wait for", e);

@@ -13,6 +13,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.client.activity.Inspector;
 import org.keelfs.client.activity.MountInspector;
 import org.keelfs.client.api.FileSystem;
+import org.keelfs.client.job.Jobs;
 import org.keelfs.client.kernel.RootedKernelCache;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.rights.IdMappedFileSystem;
@@ -91,9 +92,10 @@ public final class Mount {
                         : KernelMount.prepare(dir, options);
         var subtree = new Subtree(config.path());
         KernelCache kernel = new RootedKernelCache(mount.cache(), subtree::nodeid);
+        var jobs = new Jobs(new LinuxProcessTable(), dir.toString());
         ClientStack stack =
                 ClientStack.open(
-                        config, ClientKind.DAEMON, dir.toString(), mount.activity(), kernel);
+                        config, ClientKind.DAEMON, dir.toString(), mount.activity(), kernel, jobs);
         var lostAndFound = new LostAndFound(stack, kernel);
         var ended = new CountDownLatch(1);
         var stopping = new AtomicBoolean();
@@ -106,7 +108,8 @@ public final class Mount {
             boolean _ = config.stateDir().resolve(UNSAVED_FILE).toFile().delete();
             lostAndFound.start();
             mount.start(
-                    forKernel(subtree.open(stack.fileSystem()), mount), inspector(stack, subtree));
+                    forKernel(subtree.open(stack.fileSystem()), mount),
+                    inspector(stack, subtree, jobs));
             Runtime.getRuntime().addShutdownHook(hook);
             // SIGHUP only opens the log again. CertificateRenewer renews the certificate.
             DaemonProcess.onHangUp(() -> {});
@@ -144,7 +147,7 @@ public final class Mount {
                 : files;
     }
 
-    private static Inspector inspector(ClientStack stack, Subtree subtree) {
+    private static Inspector inspector(ClientStack stack, Subtree subtree, Jobs jobs) {
         return new Inspector() {
             @Override
             public byte[] answer(Name question, int uid, int thread) {
@@ -156,6 +159,9 @@ public final class Mount {
                 if (question.toString().equals(MountInspector.CLUSTER)) {
                     // The asking command is about to use the path in /proc/mounts.
                     subtree.requireUnmoved(stack.fileSystem());
+                }
+                if (question.toString().startsWith(MountInspector.JOBS)) {
+                    return stack.inspector().answerAbout(jobs, question, uid, thread);
                 }
                 if (!question.toString().equals(MountInspector.SYNC)) {
                     return stack.inspector().answer(question, uid, thread);

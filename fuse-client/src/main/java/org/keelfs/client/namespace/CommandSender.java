@@ -14,7 +14,6 @@ import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
 import org.keelfs.namespace.CommandOutcome;
 import org.keelfs.namespace.CommandQueue.Item;
-import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.wire.CommandCodec;
 import org.keelfs.wire.proto.MetadataProto.Command;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
@@ -67,7 +66,7 @@ public final class CommandSender implements Runnable {
     }
 
     private void deliver(Next next) {
-        List<Item<IssuedCommand>> items = next.batch().items();
+        List<Item<QueuedCommand>> items = next.batch().items();
         var commands =
                 new BatchSource() {
                     @Override
@@ -97,20 +96,20 @@ public final class CommandSender implements Runnable {
         boolean replayed = writer.onReplayed(next, results);
         Set<InodeId> refused = new LinkedHashSet<>();
         for (int i = 0; i < items.size(); i++) {
-            Item<IssuedCommand> item = items.get(i);
+            Item<QueuedCommand> item = items.get(i);
             CommandResult result = results.get(i);
             CommandOutcome actual = CommandCodec.decode(result);
             if (!replayed && !LocalCommands.isAsExpected(item.expected(), actual)) {
                 if (refused.isEmpty()) {
                     LOG.error(
                             "The server came to another outcome of {}: {} instead of {}",
-                            item.payload(),
+                            item.payload().issued(),
                             actual,
                             item.expected());
                 }
                 refused.addAll(item.touched());
             }
-            InodeId made = LocalCommands.made(item.payload());
+            InodeId made = LocalCommands.made(item.payload().issued());
             if (made != null && !result.hasLease()) {
                 returns.onGrantMissing(made);
             }
@@ -121,8 +120,8 @@ public final class CommandSender implements Runnable {
     }
 
     /** A truncation must not wait for a fence here: all later commands would wait for the nodes. */
-    private static Command encoded(Item<IssuedCommand> item) {
-        Command command = CommandCodec.encode(item.payload());
+    private static Command encoded(Item<QueuedCommand> item) {
+        Command command = CommandCodec.encode(item.payload().issued());
         var set = command.getSetAttributes();
         return set.hasSize()
                 ? command.toBuilder().setSetAttributes(set.toBuilder().setDecided(true)).build()

@@ -3,6 +3,7 @@ package org.keelfs.client.namespace;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
+import org.keelfs.client.api.Job;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.meta.BatchSource;
 import org.keelfs.model.InodeId;
@@ -18,13 +19,16 @@ import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 
 /**
  * Commands that the server decides. Sizes, truncations and clones rest on a WRITE lease, and are
- * cancelled when a suspension has broken it.
+ * cancelled when a suspension has broken it. A job may also be stopped while it waits for the
+ * reply, so each attempt checks that again.
  */
 final class DirectBatch implements BatchSource {
+    private final Job job;
     private final List<Command> commands;
     private final List<List<BooleanSupplier>> breaks;
 
-    DirectBatch(List<IssuedCommand> issued, Leases leases) {
+    DirectBatch(Job job, List<IssuedCommand> issued, Leases leases) {
+        this.job = job;
         this.commands = issued.stream().map(CommandCodec::encode).toList();
         this.breaks =
                 issued.stream()
@@ -52,7 +56,9 @@ final class DirectBatch implements BatchSource {
     public void addTo(SubmitRequest.Builder request) {
         request.addAllCommands(commands);
         for (int i = 0; i < breaks.size(); i++) {
-            if (breaks.get(i).stream().anyMatch(BooleanSupplier::getAsBoolean)) {
+            boolean isOfJob = !commands.get(i).hasPin() && !commands.get(i).hasWriteBack();
+            if ((isOfJob && job.isStopped())
+                    || breaks.get(i).stream().anyMatch(BooleanSupplier::getAsBoolean)) {
                 request.addCancelled(i);
             }
         }

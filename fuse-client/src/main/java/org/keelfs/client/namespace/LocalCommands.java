@@ -6,6 +6,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.client.api.Job;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
@@ -34,7 +35,7 @@ final class LocalCommands {
     private final MetadataCache cache;
     private final KnownRows known;
     private final VolumeRow volume;
-    private final CommandQueue<IssuedCommand> queue;
+    private final CommandQueue<QueuedCommand> queue;
     private final Set<InodeId> pins = new HashSet<>();
     private SessionRow session;
 
@@ -43,7 +44,7 @@ final class LocalCommands {
             KnownRows known,
             VolumeRow volume,
             SessionRow session,
-            CommandQueue<IssuedCommand> queue) {
+            CommandQueue<QueuedCommand> queue) {
         this.cache = cache;
         this.known = known;
         this.volume = volume;
@@ -91,7 +92,7 @@ final class LocalCommands {
      * refusal. Returns null, and changes nothing, when a row is not known here or one of several
      * commands is refused.
      */
-    @Nullable List<CommandOutcome> run(List<IssuedCommand> asked, long nowNs) {
+    @Nullable List<CommandOutcome> run(Job job, List<IssuedCommand> asked, long nowNs) {
         List<IssuedCommand> commands = asked.stream().map(this::numbered).toList();
         InodeId created = made(commands.getLast());
         InodeId truncated = truncated(commands.getLast());
@@ -119,7 +120,7 @@ final class LocalCommands {
             IssuedCommand issued = commands.get(i);
             long _ =
                     queue.add(
-                            issued,
+                            new QueuedCommand(issued, job, nowNs, outcomes.get(i)),
                             outcomes.get(i),
                             touched,
                             truncated,

@@ -4,13 +4,13 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -19,11 +19,11 @@ import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
+import org.keelfs.client.api.Job;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.lease.AwaitedUse;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.meta.MetadataSession;
-import org.keelfs.lease.LateChanges;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
@@ -79,7 +79,7 @@ public final class NamespaceWriter {
     private final long timeoutMs;
     private final Deadlines deadlines;
 
-    private final CommandQueue<IssuedCommand> queue = new CommandQueue<>();
+    private final CommandQueue<QueuedCommand> queue = new CommandQueue<>();
 
     private final ChangingInodes changing = new ChangingInodes();
 
@@ -190,25 +190,30 @@ public final class NamespaceWriter {
      * Answers commands under this mount's leases. Never waits. Returns the outcome of the last one,
      * or throws its refusal. Null when the server must decide.
      *
+     * @param job makes the commands. EIO if it is stopped
      * @param commands one, or several that belong together
      * @param use begins with the lease on the inode that a command creates
      */
     public synchronized @Nullable CommandOutcome tryLocal(
-            List<IssuedCommand> commands, AwaitedUse use) {
+            Job job, List<IssuedCommand> commands, AwaitedUse use) {
+        // A resumption needs this lock, so no stop can begin between here and the decision.
+        job.requireRunning();
         if (!enabled) {
             return null;
         }
         idle = false;
         try {
-            return queue.isFull() || !areWithinRights(commands) ? null : runLocally(commands, use);
+            return queue.isFull() || !areWithinRights(commands)
+                    ? null
+                    : runLocally(job, commands, use);
         } finally {
             idle = queue.isEmpty();
         }
     }
 
     /** The same for one command that creates nothing. */
-    public @Nullable CommandOutcome tryLocal(IssuedCommand command) {
-        return tryLocal(List.of(command), new AwaitedUse());
+    public @Nullable CommandOutcome tryLocal(Job job, IssuedCommand command) {
+        return tryLocal(job, List.of(command), new AwaitedUse());
     }
 
     /**
@@ -221,10 +226,11 @@ public final class NamespaceWriter {
                 || commands.stream().allMatch(c -> LocalCommands.isWithin(rights, c));
     }
 
-    private @Nullable CommandOutcome runLocally(List<IssuedCommand> commands, AwaitedUse use) {
+    private @Nullable CommandOutcome runLocally(
+            Job job, List<IssuedCommand> commands, AwaitedUse use) {
         LocalCommands l = localOfSession();
         l.learnPool(session.inodePool());
-        List<CommandOutcome> outcomes = l.run(commands, System.nanoTime());
+        List<CommandOutcome> outcomes = l.run(job, commands, System.nanoTime());
         if (outcomes == null) {
             return null;
         }
@@ -253,19 +259,13 @@ public final class NamespaceWriter {
      * Sends commands to the server, behind all that were answered before, and waits. The caller
      * opens a {@link #change} before this call, and closes it when the caches have the answers.
      * Attributes that the mount has cached are already up to date then.
-     */
-    public List<CommandOutcome> submit(List<IssuedCommand> commands) {
-        return submit(commands, _ -> {});
-    }
-
-    /**
-     * The same.
      *
+     * @param job makes the commands. They fail with EIO if it is stopped before they are applied
      * @param onArrival as for {@link MetadataSession#call}
      */
     public List<CommandOutcome> submit(
-            List<IssuedCommand> commands, Consumer<SubmitReply> onArrival) {
-        var batch = new DirectBatch(commands, leases);
+            Job job, List<IssuedCommand> commands, Consumer<SubmitReply> onArrival) {
+        var batch = new DirectBatch(job, commands, leases);
         drain();
         var left = new AtomicBoolean();
         Consumer<SubmitReply> learn =
@@ -282,6 +282,11 @@ public final class NamespaceWriter {
             left.set(true);
             throw e;
         }
+    }
+
+    /** Submits the mount's own commands, such as pins and write-backs, and waits. */
+    public List<CommandOutcome> submit(List<IssuedCommand> commands) {
+        return submit(Job.NONE, commands, _ -> {});
     }
 
     private List<CommandOutcome> learned(
@@ -322,8 +327,8 @@ public final class NamespaceWriter {
      *     the time limit
      */
     public List<CommandOutcome> submitToTheEnd(
-            List<IssuedCommand> commands, Consumer<Errno> early) {
-        var batch = new DirectBatch(commands, leases);
+            Job job, List<IssuedCommand> commands, Consumer<Errno> early) {
+        var batch = new DirectBatch(job, commands, leases);
         drain();
         long in = session.id();
         var answer = new CompletableFuture<@Nullable List<CommandResult>>();
@@ -357,8 +362,8 @@ public final class NamespaceWriter {
     }
 
     /** Submits one command. Throws its error as an FsException. */
-    public CommandOutcome submitOne(IssuedCommand command) {
-        return submit(List.of(command)).getFirst().orThrow();
+    public CommandOutcome submitOne(Job job, IssuedCommand command) {
+        return submit(job, List.of(command), _ -> {}).getFirst().orThrow();
     }
 
     // ---- waiting for the server ----
@@ -450,7 +455,7 @@ public final class NamespaceWriter {
     }
 
     /** An access time is no data of a program, so its loss is no error. */
-    private static List<InodeId> changedBy(List<CommandQueue.Item<IssuedCommand>> items) {
+    private static List<InodeId> changedBy(List<CommandQueue.Item<QueuedCommand>> items) {
         return items.stream()
                 .filter(item -> !item.payload().command().isUnseen())
                 .flatMap(item -> item.touched().stream())
@@ -492,13 +497,13 @@ public final class NamespaceWriter {
     }
 
     /** A batch, and the session under whose leases it was decided. No other session may send it. */
-    record Next(long session, Batch<IssuedCommand> batch) {}
+    record Next(long session, Batch<QueuedCommand> batch) {}
 
     /** Waits for the next batch that must leave. Null: the mount ends. */
     synchronized @Nullable Next awaitNext() {
         try {
             while (!session.isClosed()) {
-                Batch<IssuedCommand> batch = queue.next(System.nanoTime());
+                Batch<QueuedCommand> batch = queue.next(System.nanoTime());
                 if (batch != null) {
                     return new Next(session.id(), batch);
                 }
@@ -537,7 +542,7 @@ public final class NamespaceWriter {
                 return false;
             }
             for (int i = 0; i < results.size(); i++) {
-                Item<IssuedCommand> item = next.batch.items().get(i);
+                Item<QueuedCommand> item = next.batch.items().get(i);
                 if (results.get(i).getErrno() != 0
                         && replay.onFailed(item) instanceof Runnable report) {
                     reports.add(report);
@@ -551,28 +556,21 @@ public final class NamespaceWriter {
 
     // ---- the session ----
 
-    /** The inodes that the queued commands change under WRITE. */
-    public synchronized List<InodeId> written() {
-        return queue.unanswered().stream()
-                .flatMap(
-                        item ->
-                                Stream.concat(
-                                        QueueReplay.parents(item).stream(),
-                                        QueueReplay.subjects(item).stream()))
-                .distinct()
-                .toList();
+    /** The commands that the server has yet to confirm, in order. */
+    public synchronized List<QueuedCommand> queued() {
+        return queue.unanswered().stream().map(Item::payload).toList();
     }
 
     /**
-     * The session is about to resume. Its queue goes before all other calls, and ends at its first
-     * conflict.
+     * Sends the queue before all other calls, and cuts it at the first command with a conflict.
+     * Programs wait until the queue is empty. A further call adds conflicts.
      *
-     * @param lost files whose unsent bytes are dropped
+     * @param hasConflict called with the lock of this object; must not wait
      */
-    public synchronized void beginReplay(LateChanges late, Set<InodeId> lost, ReplayTarget target) {
+    public synchronized void replay(Predicate<QueuedCommand> hasConflict, ReplayTarget target) {
         if (!queue.isEmpty()) {
             replay = replay == null ? new QueueReplay(target) : replay;
-            replay.judge(queue.unanswered(), late, lost);
+            replay.judge(queue.unanswered(), hasConflict);
             session.setReplaying(true);
         }
     }
@@ -584,7 +582,7 @@ public final class NamespaceWriter {
      * @return inodes with a lost change
      */
     public List<InodeId> onSessionLost() {
-        List<Item<IssuedCommand>> lost;
+        List<Item<QueuedCommand>> lost;
         synchronized (this) {
             lost = queue.onLost();
             replay = null;

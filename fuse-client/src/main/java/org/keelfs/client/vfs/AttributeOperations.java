@@ -43,8 +43,7 @@ final class AttributeOperations {
     private static final int COUNTED_CHUNKS_MAX = 64;
 
     private final Leases leases;
-    private final VfsParts parts;
-    private final LossGuard guard;
+    private final FileWriters writers;
     private final NamespaceWriter writer;
     private final MetadataCache cache;
     private final FileData data;
@@ -68,8 +67,7 @@ final class AttributeOperations {
         this.freeSpace = freeSpace;
         this.locks = locks;
         this.leases = parts.leases();
-        this.parts = parts;
-        this.guard = parts.guard();
+        this.writers = parts.writers();
         this.writer = parts.writer();
         this.cache = parts.cache();
         this.data = parts.data();
@@ -141,8 +139,7 @@ final class AttributeOperations {
         try (Reservation room = quotas.grow(call, inode, size);
                 FileState state = states.locked(call, inode)) {
             locks.check(change.handle());
-            guard.beforeChange(call, inode);
-            parts.noteIfSaved(state, false);
+            writers.beforeWrite(call, state);
             OwnedFile file = state.owned();
             Attributes resized;
             if (known.flags() == 0 && change.isLikeWrite() && grow(state, size, change)) {
@@ -220,7 +217,8 @@ final class AttributeOperations {
             }
         }
         try (NamespaceWriter.PendingChange _ = writer.change(List.of(inode))) {
-            return reader.overlay(writer.submitOne(command(call, inode, change)).inodeOrThrow());
+            return reader.overlay(
+                    writer.submitOne(call.job(), command(call, inode, change)).inodeOrThrow());
         }
     }
 
@@ -236,7 +234,7 @@ final class AttributeOperations {
 
     /** Truncates a file in open(O_TRUNC). The caller has locked the state and uses the lease. */
     void truncateLocked(Call call, FileState state) {
-        guard.beforeChange(call, state.inode);
+        writers.beforeWrite(call, state);
         var change =
                 new AttributeChange(
                         null, null, null, 0L, null, null, null, 1, call.mustKillSuidGid());
@@ -305,7 +303,7 @@ final class AttributeOperations {
 
     private @Nullable Attributes tryLocal(Call call, FileState state, AttributeChange change) {
         int flushesBefore = data.writeBacks(state.inode);
-        CommandOutcome outcome = writer.tryLocal(command(call, state.inode, change));
+        CommandOutcome outcome = writer.tryLocal(call.job(), command(call, state.inode, change));
         if (outcome == null) {
             return null;
         }
@@ -334,8 +332,8 @@ final class AttributeOperations {
         try {
             List<CommandOutcome> outcomes =
                     change.size() == null
-                            ? writer.submit(commands)
-                            : writer.submitToTheEnd(commands, Call::answerEarly);
+                            ? writer.submit(call.job(), commands, _ -> {})
+                            : writer.submitToTheEnd(call.job(), commands, Call::answerEarly);
             attributes = outcomes.getLast().orThrow().inodeOrThrow();
         } catch (FsException e) {
             state.putBack(kill); // Clearing the bits twice does no harm.
@@ -358,7 +356,7 @@ final class AttributeOperations {
                         inode, null, null, null, null, null, null, flags, false, false, false,
                         false, 0);
         try (NamespaceWriter.PendingChange _ = writer.change(List.of(inode))) {
-            var _ = writer.submitOne(writer.issue(call.caller(), set));
+            var _ = writer.submitOne(call.job(), writer.issue(call.caller(), set));
         }
     }
 

@@ -170,6 +170,7 @@ final class CopyOperations {
             try (NamespaceWriter.PendingChange _ = writer.change(List.of(inode))) {
                 var _ =
                         writer.submitOne(
+                                call.job(),
                                 writer.issue(
                                         call.caller(),
                                         new SetSharedCommand(inode, shared, sectors)));
@@ -361,7 +362,7 @@ final class CopyOperations {
 
     private long cloneLocked(
             Call call, WholeChunks chunks, long sectors, FileState from, FileState to) {
-        files.requireNoLoss(call, to.inode, chunks.range.targetHandle);
+        files.beforeWrite(call, to, chunks.range.targetHandle);
         OwnedFile target = to.owned();
         long end = chunks.range.to + chunks.range.length;
         if (target.size() < chunks.range.to && target.trimBound() > target.size()) {
@@ -392,6 +393,7 @@ final class CopyOperations {
             try {
                 attributes =
                         writer.submitToTheEnd(
+                                        call.job(),
                                         List.of(writer.issue(call.caller(), clone)),
                                         Call::answerEarly)
                                 .getFirst()

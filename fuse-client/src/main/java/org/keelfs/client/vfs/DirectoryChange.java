@@ -3,6 +3,7 @@ package org.keelfs.client.vfs;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
+import org.keelfs.client.api.Job;
 import org.keelfs.client.cache.CachedDirectory;
 import org.keelfs.client.cache.CachedDirectory.Child;
 import org.keelfs.client.cache.MetadataCache;
@@ -50,8 +51,8 @@ final class DirectoryChange implements AutoCloseable {
     }
 
     /** Submits commands. Returns the result of the last one, or throws its error. */
-    CommandOutcome submit(List<IssuedCommand> commands) {
-        return submit(commands, _ -> {});
+    CommandOutcome submit(Job job, List<IssuedCommand> commands) {
+        return submit(job, commands, _ -> {});
     }
 
     /**
@@ -59,8 +60,8 @@ final class DirectoryChange implements AutoCloseable {
      *
      * @param onArrival as for {@link MetadataSession#call}
      */
-    CommandOutcome submit(List<IssuedCommand> commands, Consumer<SubmitReply> onArrival) {
-        List<CommandOutcome> outcomes = writer.submit(commands, onArrival);
+    CommandOutcome submit(Job job, List<IssuedCommand> commands, Consumer<SubmitReply> onArrival) {
+        List<CommandOutcome> outcomes = writer.submit(job, commands, onArrival);
         settled = true;
         return outcomes.getLast().orThrow();
     }

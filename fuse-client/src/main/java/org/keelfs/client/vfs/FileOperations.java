@@ -39,8 +39,7 @@ final class FileOperations {
 
     private final NamespaceWriter writer;
     private final Leases leases;
-    private final VfsParts parts;
-    private final LossGuard guard;
+    private final FileWriters writers;
     private final MetadataCache cache;
     private final FileData data;
     private final FileStates states;
@@ -64,8 +63,7 @@ final class FileOperations {
             FreeSpace freeSpace) {
         this.writer = parts.writer();
         this.leases = parts.leases();
-        this.parts = parts;
-        this.guard = parts.guard();
+        this.writers = parts.writers();
         this.cache = parts.cache();
         this.data = parts.data();
         this.states = parts.states();
@@ -139,10 +137,13 @@ final class FileOperations {
         }
     }
 
-    /** Throws EIO when the caller relies on something that is lost. Call it under the lease. */
-    void requireNoLoss(Call call, InodeId inode, long handle) {
+    /**
+     * Begins a change of a file's contents, under the lease and with the state locked. Throws EIO
+     * when the handle has lost a lock, or the job is stopped.
+     */
+    void beforeWrite(Call call, FileState state, long handle) {
         locks.check(handle);
-        guard.beforeChange(call, inode);
+        writers.beforeWrite(call, state);
     }
 
     private int fillPages(Call call, InodeId inode, long offset, ByteBuffer target) {
@@ -286,7 +287,12 @@ final class FileOperations {
      * until its answer, and the invalidation of the recall waits for this page.
      */
     private LeaseUse useLease(Call call, Write write) {
-        return reader.use(call, write.inode, LeaseMode.WRITE, true);
+        try {
+            return reader.use(call, write.inode, LeaseMode.WRITE, true);
+        } catch (FsException e) {
+            call.job().requireRunning(); // A conflict may have cancelled the creation of the file.
+            throw e;
+        }
     }
 
     /** A mapped page never extends its file, so it needs no quota. */
@@ -337,11 +343,11 @@ final class FileOperations {
         }
         try (FileState state = states.locked(call, inode)) {
             // A locked state takes no new grant, so a lost session fails the write.
-            requireNoLoss(call, inode, handle);
-            if (write.fromPageCache() && state.pages.stale.get() > 0) {
+            if (write.fromPageCache() && (state.pages.stale.get() > 0 || call.job().isStopped())) {
                 state.errors.add(Errno.EIO);
-                throw new FsException(Errno.EIO, inode + ": a mapped page is lost with its lease");
+                throw new FsException(Errno.EIO, inode + ": a mapped page is lost in a conflict");
             }
+            beforeWrite(call, state, handle);
             long at = write.append() ? state.owned().size() : write.offset();
             if (at != write.offset() && state.pages.mayExist()) {
                 // The answer must wait until the kernel has dropped its old size.
@@ -425,7 +431,7 @@ final class FileOperations {
         if (at > FileSize.MAX_BYTES - source.remaining()) {
             throw new FsException(Errno.EFBIG);
         }
-        parts.noteIfSaved(state, false);
+
         long end = at + source.remaining();
         if (end > size && file.trimBound() > size) {
             call.beforeWait();
@@ -466,19 +472,24 @@ final class FileOperations {
         }
         try (FileState state = states.locked(call, inode)) {
             FileHandle open = handles.file(handle);
-            if (failure != null) {
-                if (failure.errno() == Errno.ENOSPC && open != null && open.isWritable()) {
-                    state.writeRefused = true;
-                }
-                if (open != null) {
-                    open.errorsSeen = state.errors.tell();
-                }
-                throw failure;
+            if (failure != null
+                    && failure.errno() == Errno.ENOSPC
+                    && open != null
+                    && open.isWritable()) {
+                state.writeRefused = true;
             }
+            // A recorded loss comes first: if a conflict has cancelled the creation of the file,
+            // the
+            // flush fails only because the file does not exist.
             Errno error = open == null ? null : state.errors.after(open.errorsSeen);
-            if (open != null && error != null) {
+            if (open != null && (error != null || failure != null)) {
                 open.errorsSeen = state.errors.tell();
+            }
+            if (error != null) {
                 throw state.lostWrite(error);
+            }
+            if (failure != null) {
+                throw failure;
             }
             OwnedFile file = state.ownedOrNull();
             if (file != null) {
@@ -490,9 +501,10 @@ final class FileOperations {
             } else {
                 state.awaitSent();
             }
-            parts.noteIfSaved(state, true);
         }
         // The file's names may depend on commands that are newer than the file.
         writer.sync();
+        // The job may have been stopped while this call waited.
+        call.job().requireRunning();
     }
 }

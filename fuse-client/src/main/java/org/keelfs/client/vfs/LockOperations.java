@@ -32,7 +32,7 @@ final class LockOperations {
 
     FileLock get(Call call, InodeId inode, long handle, long owner, FileLock lock) {
         beforeAsking(call, inode);
-        RangeLock conflict = locks.conflict(want(inode, handle, owner, lock, false));
+        RangeLock conflict = locks.conflict(want(call, inode, handle, owner, lock, false));
         if (conflict == null) {
             return new FileLock(lock.flock(), FileLock.Type.UNLOCK, lock.start(), lock.end(), 0);
         }
@@ -45,7 +45,7 @@ final class LockOperations {
         if (lock.start() < 0 || lock.end() < lock.start()) {
             throw new FsException(Errno.EINVAL);
         }
-        LockWant want = want(inode, handle, owner, lock, waits);
+        LockWant want = want(call, inode, handle, owner, lock, waits);
         if (lock.type() == FileLock.Type.UNLOCK) {
             if (!locks.tryUnlock(want)) {
                 call.beforeWait();
@@ -66,7 +66,7 @@ final class LockOperations {
     }
 
     private static LockWant want(
-            InodeId inode, long handle, long owner, FileLock lock, boolean waits) {
+            Call call, InodeId inode, long handle, long owner, FileLock lock, boolean waits) {
         return new LockWant(
                 inode,
                 handle,
@@ -76,7 +76,8 @@ final class LockOperations {
                 lock.start(),
                 lock.end(),
                 lock.pid(),
-                waits);
+                waits,
+                call.job());
     }
 
     private static LockKind kind(FileLock lock) {
@@ -93,6 +94,11 @@ final class LockOperations {
                 LOG.warn("{}: locks are given up later: {}", inode, e.getMessage());
             }
         }
+    }
+
+    /** Whether a lock is held through this handle. */
+    boolean isLocking(InodeId inode, long handle) {
+        return locks.isLocking(inode, handle);
     }
 
     /** The last descriptor of a handle is closed, which ends its flock and OFD locks. */

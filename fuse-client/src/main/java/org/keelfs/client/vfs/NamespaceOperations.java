@@ -245,6 +245,9 @@ final class NamespaceOperations {
                             call,
                             parent,
                             () -> create(call, parent, name, mode, rdev, target, use));
+            if (made.isDirectory()) {
+                delegation.expectChanges(made.inode());
+            }
             return entry(parent, name, reader.overlay(made));
         }
     }
@@ -271,8 +274,10 @@ final class NamespaceOperations {
                         call.caller(),
                         new CreateCommand(
                                 parent, name, mode, call.umask(), rdev, link, false, true, 0));
-        delegation.beforeChange(call, parent, parent);
-        CommandOutcome local = writer.tryLocal(List.of(command), use);
+        CommandOutcome local =
+                delegation.beforeChange(call, parent, parent)
+                        ? writer.tryLocal(call.job(), List.of(command), use)
+                        : null;
         if (local != null) {
             return own(local.inodeOrThrow());
         }
@@ -281,6 +286,7 @@ final class NamespaceOperations {
         try (DirectoryChange change = beginChange(parent)) {
             CommandOutcome done =
                     change.submit(
+                            call.job(),
                             List.of(command),
                             reply ->
                                     learnCreated(reply.getResults(0), parent, xattrs, target, use));
@@ -374,7 +380,7 @@ final class NamespaceOperations {
                 return files.open(call, inode, flags);
             }
             try (FileState state = states.locked(inode)) {
-                return files.addHandle(state, flags, false);
+                return files.addHandle(call, state, flags, false);
             }
         }
     }
@@ -438,6 +444,7 @@ final class NamespaceOperations {
                 var use = new AwaitedUse()) {
             Attributes attributes =
                     writer.submit(
+                                    call.job(),
                                     List.of(writer.issue(call.caller(), create)),
                                     reply ->
                                             learnCreated(
@@ -449,7 +456,7 @@ final class NamespaceOperations {
             try (FileState state = states.locked(attributes.inode())) {
                 state.handles.pinned(true);
                 return new Created(
-                        new Entry(attributes, 0, 0), files.addHandle(state, flags, false));
+                        new Entry(attributes, 0, 0), files.addHandle(call, state, flags, false));
             }
         }
     }
@@ -467,14 +474,16 @@ final class NamespaceOperations {
     private Entry addName(Call call, InodeId inode, InodeId parent, Name name) {
         checkLength(name);
         IssuedCommand command = writer.issue(call.caller(), new LinkCommand(inode, parent, name));
-        delegation.beforeChange(call, parent, parent);
-        CommandOutcome local = writer.tryLocal(command);
+        CommandOutcome local =
+                delegation.beforeChange(call, parent, parent)
+                        ? writer.tryLocal(call.job(), command)
+                        : null;
         if (local != null) {
             return entry(parent, name, reader.overlay(local.inodeOrThrow()));
         }
         call.beforeWait();
         try (DirectoryChange change = beginChange(parent, inode)) {
-            CommandOutcome done = change.submit(List.of(command));
+            CommandOutcome done = change.submit(call.job(), List.of(command));
             Attributes attributes = done.inodeOrThrow();
             change.put(name, new Child(inode, attributes.type(), done.entryPosition()));
             return entry(parent, name, reader.overlay(attributes));

@@ -28,7 +28,7 @@ import org.keelfs.model.InodeId;
 /** open(2) of files. */
 final class OpenOperations {
     private final Leases leases;
-    private final VfsParts parts;
+
     private final MetadataCache cache;
     private final FileStates states;
     private final Handles handles;
@@ -50,7 +50,7 @@ final class OpenOperations {
             KernelCache kernel) {
         this.kernel = kernel;
         this.leases = parts.leases();
-        this.parts = parts;
+
         this.cache = parts.cache();
         this.states = parts.states();
         this.handles = handles;
@@ -119,9 +119,7 @@ final class OpenOperations {
     }
 
     private Opened openLocked(Call call, FileState state, Attributes attributes, int flags) {
-        if ((flags & OpenFlags.ACCESS_MASK) != OpenFlags.READ_ONLY) {
-            parts.noteIfSaved(state, false);
-        }
+
         if ((flags & OpenFlags.TRUNCATE) != 0 && attributes.isRegular()) {
             attributeOperations.truncateLocked(call, state);
         }
@@ -134,7 +132,7 @@ final class OpenOperations {
             // Another mount has just replaced the file, and keeps it only for a moment.
             pins.pin(state);
         }
-        Opened opened = addHandle(state, flags, leases.isContended(state.inode));
+        Opened opened = addHandle(call, state, flags, leases.isContended(state.inode));
         boolean reads = (flags & OpenFlags.ACCESS_MASK) != OpenFlags.WRITE_ONLY;
 
         // The kernel drops its pages, so that the next read reaches this mount and changes the
@@ -150,7 +148,7 @@ final class OpenOperations {
      * @param contended whether several mounts use the file; the kernel then caches nothing of this
      *     handle
      */
-    Opened addHandle(FileState state, int flags, boolean contended) {
+    Opened addHandle(Call call, FileState state, int flags, boolean contended) {
         boolean writes = OpenFlags.writes(flags);
         boolean noCache = (flags & OpenFlags.DIRECT) != 0;
         boolean past =
@@ -160,7 +158,8 @@ final class OpenOperations {
         boolean direct = contended || past;
         boolean cached = !direct && !noCache;
         state.onOpen(writes, cached);
-        var handle = new FileHandle(state.inode, flags, cached, state.errors.toldBefore());
+        var handle =
+                new FileHandle(state.inode, call.job(), flags, cached, state.errors.toldBefore());
         return new Opened(handles.add(handle), !direct, direct, direct);
     }
 

@@ -297,7 +297,17 @@ final class Recalls implements RecallTarget {
         if (states.ifPresent(inode) instanceof FileState state) {
             OwnedFile file = state.ownedOrNull();
             state.onLeaseBroken();
-            lost = file != null && (whole || data.isDirty(inode) || file.hasUnsentSizeOrMode());
+            // The last close of a file without a name may have reached the server just before the
+            // suspension. No program can miss the data of such a file.
+            boolean isUnreachable =
+                    !state.handles.isOpen()
+                            && cache.inode(inode) instanceof CachedInode known
+                            && known.attributes().linkCount() == 0;
+
+            lost =
+                    file != null
+                            && !isUnreachable
+                            && (whole || data.isDirty(inode) || file.hasUnsentSizeOrMode());
             if (file != null && lost) {
                 lostFiles.keep(inode, file.size(), whole);
                 states.onLost(inode);

@@ -88,7 +88,7 @@ final class SpaceOperations {
             InodeFlags.requireMayAllocate(reader.underLease(call, inode), mode);
             try (Reservation room = quotas.grow(call, inode, keepSize ? 0 : offset + length);
                     FileState state = states.locked(call, inode)) {
-                files.requireNoLoss(call, inode, handle);
+                files.beforeWrite(call, state, handle);
                 OwnedFile file = state.owned();
                 long end = offset + length;
                 fallocateLocked(inode, file, zeroes, keepSize, offset, end);

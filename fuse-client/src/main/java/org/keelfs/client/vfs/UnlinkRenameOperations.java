@@ -42,7 +42,7 @@ final class UnlinkRenameOperations {
     private static final Name DOT_DOT = Name.of("..");
 
     private final Leases leases;
-    private final LossGuard guard;
+
     private final NamespaceWriter writer;
     private final MetadataCache cache;
     private final FileData data;
@@ -65,7 +65,7 @@ final class UnlinkRenameOperations {
             DirectoryPrefetcher prefetcher,
             FreeSpace freeSpace) {
         this.leases = parts.leases();
-        this.guard = parts.guard();
+
         this.writer = parts.writer();
         this.cache = parts.cache();
         this.data = parts.data();
@@ -83,11 +83,12 @@ final class UnlinkRenameOperations {
     void remove(Call call, InodeId parent, Name name, boolean directory) {
         NamespaceOperations.checkLength(name);
         Attributes victim = find(call, parent, name);
-        guard.beforeChange(call, victim.inode());
+
         try (Reservation room = quotas.unlink(call, victim)) {
             remove(call, parent, name, directory, victim);
             room.use();
         }
+        delegation.onRemoved(call);
     }
 
     private void remove(
@@ -107,7 +108,8 @@ final class UnlinkRenameOperations {
         boolean pinned = pinIfOpen(victim, mayKeep(victim), commands);
         commands.add(unlink);
         try (DirectoryChange change = names.beginChange(parent, victim.inode())) {
-            CommandOutcome done = change.submit(commands, reply -> notePins(reply, victim.inode()));
+            CommandOutcome done =
+                    change.submit(call.job(), commands, reply -> notePins(reply, victim.inode()));
             change.remove(name);
             onRemoved(done, victim, pinned);
         } finally {
@@ -125,15 +127,19 @@ final class UnlinkRenameOperations {
             @Nullable Attributes victim,
             InodeId one,
             InodeId other) {
-        if (!writer.isEnabled()) {
-            return null;
-        }
+
         if (prefetcher.goesThroughTree(call, other)) {
             delegation.expectChanges(other);
         }
-        delegation.beforeChange(call, one, other);
+        boolean mayDecide =
+                command.command() instanceof UnlinkCommand
+                        ? delegation.beforeRemoval(call, one)
+                        : delegation.beforeChange(call, one, other);
+        if (!mayDecide) {
+            return null;
+        }
         if (victim == null) {
-            return onRemovedLocally(writer.tryLocal(command), null);
+            return onRemovedLocally(writer.tryLocal(call.job(), command), null);
         }
         if (!victim.isDirectory() && leases.covers(other, LeaseMode.WRITE)) {
             prefetcher.beforeChange(call, victim.inode());
@@ -154,7 +160,7 @@ final class UnlinkRenameOperations {
                     pinsNow
                             ? List.of(writer.issuePin(victim.inode(), true), command)
                             : List.of(command);
-            outcome = writer.tryLocal(commands, new AwaitedUse());
+            outcome = writer.tryLocal(call.job(), commands, new AwaitedUse());
             if (outcome != null && pinsNow) {
                 locked.handles.pinned(true);
             }
@@ -293,8 +299,7 @@ final class UnlinkRenameOperations {
         Attributes source = names.find(call, oldParent, oldName);
         Attributes victim = findOrNull(call, newParent, newName);
         InodeId lookedUp = victim == null ? newParent : victim.inode();
-        guard.beforeChange(call, source.inode());
-        guard.beforeChange(call, lookedUp);
+
         var command = new RenameCommand(oldParent, oldName, newParent, newName, flags, lookedUp);
         boolean exchanges = (flags & RenameCommand.EXCHANGE) != 0;
         try (Reservation there = quotas.move(call, source, oldParent, newParent, victim);
@@ -392,7 +397,8 @@ final class UnlinkRenameOperations {
         try (NamespaceWriter.PendingChange _ = writer.change(moved);
                 DirectoryChange from = names.beginChange(oldParent);
                 DirectoryChange to = names.beginChange(newParent)) {
-            CommandOutcome done = to.submit(commands, reply -> notePins(reply, command.lookedUp()));
+            CommandOutcome done =
+                    to.submit(call.job(), commands, reply -> notePins(reply, command.lookedUp()));
             from.settled();
             noteRenamed(command, done, from, to);
             onRemoved(done, victim, pinned);

@@ -32,6 +32,7 @@ import org.keelfs.client.inode.OpenFilePins;
 import org.keelfs.client.inode.Pins;
 import org.keelfs.client.inode.UnlinkGrace;
 import org.keelfs.client.inode.WriteBacks;
+import org.keelfs.client.job.Jobs;
 import org.keelfs.client.kernel.KernelNames;
 import org.keelfs.client.kernel.LatestLookups;
 import org.keelfs.client.kernel.MovedFiles;
@@ -40,6 +41,7 @@ import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.lease.LeaseReturns;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.lock.FileLocks;
+import org.keelfs.client.lock.LockedInodes;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.meta.NamespaceClient;
 import org.keelfs.client.meta.RestartedServer;
@@ -48,6 +50,7 @@ import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.client.pack.PackedFiles;
 import org.keelfs.client.quota.MountQuotas;
 import org.keelfs.client.quota.UnsentUsage;
+import org.keelfs.client.vfs.LostChanges.KernelAccess;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
@@ -104,7 +107,8 @@ public final class Vfs implements FileSystem {
     private final InodePermissions permissions;
     private final PackedFiles packed;
     private final Resumption resumption;
-    private final LossGuard guard;
+    private final Jobs jobs;
+    private final FileWriters writers;
 
     /**
      * @param session open
@@ -139,14 +143,12 @@ public final class Vfs implements FileSystem {
         this.sizes = new WriteBacks(writer, data, states, pins);
         this.kept = new UnlinkGrace(states, pins);
         this.openPins = new OpenFilePins(writer, states, handles, kept);
-        this.quotas =
-                new MountQuotas(
-                        session,
-                        reader,
-                        new UnsentUsage(writer, data, states, sizes, kept),
-                        cache::path);
-        this.guard = new LossGuard(fileLocks.events());
-        var parts = new VfsParts(leases, writer, cache, data, states, reader, pins, quotas, guard);
+        var unsent = new UnsentUsage(writer, data, states, sizes, kept);
+        this.quotas = new MountQuotas(session, reader, unsent, cache::path);
+        this.jobs = options.jobs();
+        this.writers = new FileWriters(data, states, writer);
+        var parts =
+                new VfsParts(leases, writer, cache, data, states, reader, pins, quotas, writers);
         this.accessTimes =
                 new AccessTimes(states, clock, options.accessRule(), handles, reader, sizes);
         this.locks = new LockOperations(fileLocks, writer);
@@ -182,15 +184,15 @@ public final class Vfs implements FileSystem {
         this.leaseReturns = new LeaseReturns(session, leases, kernel, recalls);
         this.sender =
                 new CommandSender(session, writer, leases, leaseReturns, cache, states::onLost);
-        this.resumption =
-                new Resumption(
-                        parts,
-                        leaseReturns,
-                        fileLocks.events(),
-                        recalls,
-                        kernel,
-                        notifier,
-                        session::execute);
+        this.resumption = newResumption(parts, fileLocks.events(), session::execute);
+    }
+
+    private Resumption newResumption(VfsParts parts, LockedInodes lockedInodes, Executor blocking) {
+        var access = new KernelAccess(kernel, notifier, blocking);
+        var lost = new LostChanges(parts, jobs, handles, lockedInodes, recalls, access);
+        jobs.beforeStopEnds(lost::dropMappedPages);
+        lockedInodes.connect(new ChangesUnderLocks(parts, sizes, jobs, lost));
+        return new Resumption(parts, leaseReturns, lockedInodes, lost);
     }
 
     private static KernelNames kernelNames(
@@ -242,6 +244,7 @@ public final class Vfs implements FileSystem {
      */
     public void sendSettled() {
         kernelNames.sweep();
+        writers.sweep();
         try {
             kept.closeDue();
             sizes.sendSettled();
@@ -272,6 +275,7 @@ public final class Vfs implements FileSystem {
      */
     public void onSessionLost() {
         List<InodeId> held = leases.onSessionLost();
+        resumption.lost().onSessionLost();
         writer.onSessionLost().forEach(states::onLost);
         for (InodeId inode : held) {
             recalls.onLost(inode);
@@ -351,34 +355,34 @@ public final class Vfs implements FileSystem {
 
     @Override
     public Entry makeNode(Call call, InodeId parent, Name name, int mode, int rdev) {
-        return out(names.make(call, in(parent), name, mode, rdev, null));
+        return out(names.make(jobs.admit(call), in(parent), name, mode, rdev, null));
     }
 
     @Override
     public Entry makeDirectory(Call call, InodeId parent, Name name, int mode) {
         int stMode = org.keelfs.model.FileType.DIRECTORY.modeBits() | (mode & 0xFFF);
-        return out(names.make(call, in(parent), name, stMode, 0, null));
+        return out(names.make(jobs.admit(call), in(parent), name, stMode, 0, null));
     }
 
     @Override
     public Entry symlink(Call call, InodeId parent, Name name, byte[] target) {
         int stMode = org.keelfs.model.FileType.SYMLINK.modeBits() | 0x1FF;
-        return out(names.make(call, in(parent), name, stMode, 0, target));
+        return out(names.make(jobs.admit(call), in(parent), name, stMode, 0, target));
     }
 
     @Override
     public Entry link(Call call, InodeId inode, InodeId newParent, Name newName) {
-        return out(names.link(call, in(inode), in(newParent), newName));
+        return out(names.link(jobs.admit(call), in(inode), in(newParent), newName));
     }
 
     @Override
     public void unlink(Call call, InodeId parent, Name name) {
-        removals.remove(call, in(parent), name, false);
+        removals.remove(jobs.admit(call), in(parent), name, false);
     }
 
     @Override
     public void removeDirectory(Call call, InodeId parent, Name name) {
-        removals.remove(call, in(parent), name, true);
+        removals.remove(jobs.admit(call), in(parent), name, true);
     }
 
     @Override
@@ -391,7 +395,7 @@ public final class Vfs implements FileSystem {
             int flags) {
         InodeId from = in(oldParent);
         InodeId to = in(newParent);
-        removals.rename(call, from, oldName, to, newName, flags);
+        removals.rename(jobs.admit(call), from, oldName, to, newName, flags);
         kernelNames.move(from, oldName, to, newName);
         if ((flags & RenameCommand.EXCHANGE) != 0) {
             kernelNames.move(to, newName, from, oldName);
@@ -424,12 +428,12 @@ public final class Vfs implements FileSystem {
         }
         // The kernel takes the answer to SETATTR even when a newer invalidation has overtaken
         // it.
-        return new AttributesAnswer(out(attributes.set(call, in(inode), change)), 0);
+        return new AttributesAnswer(out(attributes.set(jobs.admit(call), in(inode), change)), 0);
     }
 
     @Override
     public void setInodeFlags(Call call, InodeId inode, int flags) {
-        attributes.setInodeFlags(call, in(inode), flags);
+        attributes.setInodeFlags(jobs.admit(call), in(inode), flags);
     }
 
     @Override
@@ -449,12 +453,12 @@ public final class Vfs implements FileSystem {
     @Override
     public void setXattr(
             Call call, InodeId inode, Name name, byte[] value, int flags, boolean killSgid) {
-        xattrs.set(call, in(inode), name, value, flags, killSgid);
+        xattrs.set(jobs.admit(call), in(inode), name, value, flags, killSgid);
     }
 
     @Override
     public void removeXattr(Call call, InodeId inode, Name name) {
-        xattrs.remove(call, in(inode), name);
+        xattrs.remove(jobs.admit(call), in(inode), name);
     }
 
     @Override
@@ -467,7 +471,7 @@ public final class Vfs implements FileSystem {
     @Override
     public Opened open(Call call, InodeId inode, int flags) {
         try {
-            return opens.open(call, in(inode), flags);
+            return opens.open(opening(call, flags), in(inode), flags);
         } catch (FsException e) {
             if (e.errno() == Errno.ESTALE) {
                 kept.onMissed();
@@ -476,14 +480,21 @@ public final class Vfs implements FileSystem {
         }
     }
 
+    private Call opening(Call call, int flags) {
+        if ((flags & OpenFlags.TRUNCATE) != 0) {
+            return jobs.admit(call);
+        }
+        return OpenFlags.writes(flags) ? jobs.identify(call) : call;
+    }
+
     @Override
     public Created create(Call call, InodeId parent, Name name, int mode, int flags) {
-        return out(names.createOpen(call, in(parent), name, mode, flags));
+        return out(names.createOpen(jobs.admit(call), in(parent), name, mode, flags));
     }
 
     @Override
     public Created createUnnamed(Call call, InodeId parent, int mode, int flags) {
-        return names.createUnnamed(call, in(parent), mode, flags);
+        return names.createUnnamed(jobs.admit(call), in(parent), mode, flags);
     }
 
     @Override
@@ -525,7 +536,9 @@ public final class Vfs implements FileSystem {
         int start = source.position();
         long at =
                 files.write(
-                        call,
+                        fromPageCache
+                                ? resumption.lost().ofMappedPage(call, in(inode), handle)
+                                : jobs.admit(call),
                         new FileOperations.Write(
                                 in(inode),
                                 handle,
@@ -566,6 +579,9 @@ public final class Vfs implements FileSystem {
     public void flush(Call call, InodeId inode, long handle, long lockOwner) {
         attributes.truncateBarrier.onCall(call, in(inode));
         locks.close(call, in(inode), lockOwner);
+        if (locks.isLocking(in(inode), handle)) {
+            jobs.onLockInherited(call);
+        }
         closes.flush(call, in(inode), handle);
     }
 
@@ -573,13 +589,14 @@ public final class Vfs implements FileSystem {
     public void release(
             Call call, InodeId inode, long handle, long lockOwner, boolean unlockFlock) {
         locks.release(in(inode), handle);
+        jobs.onClosed(handle);
         closes.release(call, in(inode), handle);
     }
 
     @Override
     public void fsync(Call call, InodeId inode, long handle, boolean dataOnly) {
         locks.check(handle);
-        files.fsync(call, in(inode), handle, dataOnly);
+        files.fsync(jobs.identify(call), in(inode), handle, dataOnly);
     }
 
     @Override
@@ -590,13 +607,13 @@ public final class Vfs implements FileSystem {
     @Override
     public void setLock(
             Call call, InodeId inode, long handle, long lockOwner, FileLock lock, boolean waits) {
-        locks.set(call, in(inode), handle, lockOwner, lock, waits);
+        locks.set(jobs.identify(call), in(inode), handle, lockOwner, lock, waits);
     }
 
     @Override
     public void fallocate(
             Call call, InodeId inode, long handle, int mode, long offset, long length) {
-        space.fallocate(call, in(inode), handle, mode, offset, length);
+        space.fallocate(jobs.admit(call), in(inode), handle, mode, offset, length);
     }
 
     @Override
@@ -617,7 +634,7 @@ public final class Vfs implements FileSystem {
         locks.check(sourceHandle);
         locks.check(targetHandle);
         return copies.copyRange(
-                call,
+                jobs.admit(call),
                 new CopyOperations.Range(
                         in(source), sourceOffset, in(target), targetHandle, targetOffset, length));
     }
@@ -626,7 +643,7 @@ public final class Vfs implements FileSystem {
 
     @Override
     public Opened openDirectory(Call call, InodeId inode, int flags) {
-        guard.requireMoved(in(inode)); // rm -r would empty it.
+
         return directories.open(call, in(inode));
     }
 
@@ -650,6 +667,6 @@ public final class Vfs implements FileSystem {
 
     @Override
     public void fsyncDirectory(Call call, InodeId inode, long handle, boolean dataOnly) {
-        files.fsync(call, in(inode), handle, dataOnly);
+        files.fsync(jobs.identify(call), in(inode), handle, dataOnly);
     }
 }

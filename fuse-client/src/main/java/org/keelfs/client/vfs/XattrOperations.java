@@ -103,7 +103,7 @@ final class XattrOperations {
 
     private void change(Call call, InodeId inode, NamespaceCommand<?> change) {
         IssuedCommand command = writer.issue(call.caller(), change);
-        if (writer.tryLocal(command) == null) {
+        if (writer.tryLocal(call.job(), command) == null) {
             submit(call, inode, command);
         }
     }
@@ -112,7 +112,7 @@ final class XattrOperations {
     private void submit(Call call, InodeId inode, IssuedCommand command) {
         call.beforeWait();
         try (NamespaceWriter.PendingChange _ = writer.change(List.of(inode))) {
-            var _ = writer.submitOne(command);
+            var _ = writer.submitOne(call.job(), command);
             cache.forgetInode(inode);
         }
     }

@@ -16,6 +16,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.function.Executable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.client.api.Job;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.meta.QuietListener;
 import org.keelfs.client.meta.TestSession;
@@ -43,16 +44,26 @@ class InterruptedLockTest {
     private final FileLocks locks = new FileLocks(session, mount.threads, 1, TIMEOUT_MS);
 
     private static LockWant posix(long owner, long start, boolean waits) {
-        return new LockWant(FILE, 3, LockKind.POSIX, owner, true, start, start + 9, 0, waits);
+        return new LockWant(
+                FILE, 3, LockKind.POSIX, owner, true, start, start + 9, 0, waits, Job.NONE);
     }
 
     private static LockWant shared(long owner) {
-        return new LockWant(FILE, 3, LockKind.POSIX, owner, false, 0, 9, 0, false);
+        return new LockWant(FILE, 3, LockKind.POSIX, owner, false, 0, 9, 0, false, Job.NONE);
     }
 
     private static LockWant flock(boolean exclusive) {
         return new LockWant(
-                FILE, 3, LockKind.FLOCK, 0, exclusive, 0, RangeLock.END_MAX, 0, exclusive);
+                FILE,
+                3,
+                LockKind.FLOCK,
+                0,
+                exclusive,
+                0,
+                RangeLock.END_MAX,
+                0,
+                exclusive,
+                Job.NONE);
     }
 
     /** A lock of the other session. */
@@ -172,7 +183,7 @@ class InterruptedLockTest {
     }
 
     private static LockWant bytes(InodeId file, long start, long end) {
-        return new LockWant(file, 3, LockKind.POSIX, 1, true, start, end, 0, false);
+        return new LockWant(file, 3, LockKind.POSIX, 1, true, start, end, 0, false, Job.NONE);
     }
 
     @Test

@@ -16,7 +16,7 @@ import org.keelfs.model.SessionId;
 class LockReclaimTest {
     private static final SessionId SESSION = new SessionId(1);
     private final LockedInode inode =
-            new LockedInode(InodeId.ROOT, new ConcurrentHashMap<>(), _ -> {}, _ -> {});
+            new LockedInode(InodeId.ROOT, new ConcurrentHashMap<>(), _ -> {});
 
     private static RangeLock lock(LockKind kind, boolean exclusive, long start, long end) {
         return new RangeLock(new LockOwner(SESSION, kind, 7), exclusive, start, end, 0);

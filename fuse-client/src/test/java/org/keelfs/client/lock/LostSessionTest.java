@@ -14,6 +14,7 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.keelfs.base.FsException;
+import org.keelfs.client.api.Job;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.meta.QuietListener;
 import org.keelfs.client.meta.TestSession;
@@ -53,7 +54,7 @@ class LostSessionTest {
     }
 
     private static LockWant want(InodeId inode, boolean waits) {
-        return new LockWant(inode, 3, LockKind.POSIX, 33, true, 0, 9, 0, waits);
+        return new LockWant(inode, 3, LockKind.POSIX, 33, true, 0, 9, 0, waits, Job.NONE);
     }
 
     /** It keeps no delegation. */

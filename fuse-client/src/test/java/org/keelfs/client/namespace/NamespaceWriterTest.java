@@ -27,6 +27,7 @@ import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.buffer.PayloadBuffer;
+import org.keelfs.client.api.Job;
 import org.keelfs.client.cache.CachedDirectory;
 import org.keelfs.client.cache.CachedInode;
 import org.keelfs.client.cache.MetadataCache;
@@ -141,7 +142,7 @@ class NamespaceWriterTest {
     }
 
     private @Nullable InodeId make(String name) {
-        CommandOutcome outcome = writer.tryLocal(List.of(create(name)), new AwaitedUse());
+        CommandOutcome outcome = writer.tryLocal(Job.NONE, List.of(create(name)), new AwaitedUse());
         return outcome == null ? null : outcome.inodeOrThrow().inode();
     }
 
@@ -149,7 +150,7 @@ class NamespaceWriterTest {
     void whatIsAnsweredHereComesToTheServerWithTheSameOutcome() {
         InodeId made = make("f");
         assertNotNull(made);
-        assertNotNull(writer.tryLocal(chmod(made, 0600)));
+        assertNotNull(writer.tryLocal(Job.NONE, chmod(made, 0600)));
         writer.drain();
         assertEquals(List.of(), writer.unsent());
         assertEquals(2, server.applied().size());
@@ -241,6 +242,7 @@ class NamespaceWriterTest {
         var arrives = delayNextSubmit();
         assertNotNull(
                 writer.tryLocal(
+                        Job.NONE,
                         List.of(command(new WriteBackCommand(read, 0, 0, 9, 0, false, 0))),
                         new AwaitedUse()));
         assertEquals(List.of(), writer.unsent());
@@ -260,7 +262,7 @@ class NamespaceWriterTest {
         assertEquals(Set.of(InodeId.ROOT, held), Set.copyOf(writer.unsent()));
         int taken = 0;
         while (taken <= 2 * CommandQueue.COMMANDS_MAX
-                && writer.tryLocal(chmod(made, taken & 0777)) != null) {
+                && writer.tryLocal(Job.NONE, chmod(made, taken & 0777)) != null) {
             taken++;
         }
         arrives.complete(true);

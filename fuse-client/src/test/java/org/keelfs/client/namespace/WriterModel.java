@@ -14,6 +14,7 @@ import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import org.keelfs.client.api.Job;
 import org.keelfs.client.cache.CachedDirectory;
 import org.keelfs.client.cache.CachedDirectory.Child;
 import org.keelfs.client.cache.CachedInode;
@@ -89,7 +90,7 @@ final class WriterModel {
     private int atServer;
     private final MetadataCache cache = new MetadataCache(100_000, 10_000);
     private final Map<InodeId, LeaseMode> leases = new HashMap<>();
-    private final CommandQueue<IssuedCommand> queue = new CommandQueue<>();
+    private final CommandQueue<QueuedCommand> queue = new CommandQueue<>();
     private final LocalCommands local;
     long now = 1_000;
     int decidedHere;
@@ -129,7 +130,7 @@ final class WriterModel {
     /** A program's call: decided here if possible, else by the server. */
     void call(NamespaceCommand<?> command, Caller caller) {
         IssuedCommand issued = new IssuedCommand(caller, ++now, command);
-        List<CommandOutcome> outcomes = local.run(List.of(issued), now);
+        List<CommandOutcome> outcomes = local.run(Job.NONE, List.of(issued), now);
         if (outcomes != null) {
             CommandOutcome outcome = outcomes.getFirst();
             CommandOutcome expected = show(MOUNT, issued);
@@ -274,7 +275,7 @@ final class WriterModel {
     /** One batch, if it is time. */
     void maybeSend() {
         now += 300_000_000L;
-        Batch<IssuedCommand> batch = queue.next(now);
+        Batch<QueuedCommand> batch = queue.next(now);
         if (batch != null) {
             deliver(batch);
         }
@@ -284,7 +285,7 @@ final class WriterModel {
     void drain() {
         while (!queue.isEmpty()) {
             queue.want(queue.lastNumber());
-            Batch<IssuedCommand> batch = queue.next(now);
+            Batch<QueuedCommand> batch = queue.next(now);
             check(batch != null, "commands are waited for and not sent");
             if (batch != null) {
                 deliver(batch);
@@ -295,16 +296,16 @@ final class WriterModel {
         checkCache();
     }
 
-    private void deliver(Batch<IssuedCommand> batch) {
-        List<Item<IssuedCommand>> items = new ArrayList<>(batch.items());
+    private void deliver(Batch<QueuedCommand> batch) {
+        List<Item<QueuedCommand>> items = new ArrayList<>(batch.items());
         if (fault == Fault.REVERSED_BATCH) {
             Collections.reverse(items);
         }
         if (fault == Fault.LOST_MIDDLE && items.size() > 2) {
             items.remove(items.size() / 2);
         }
-        for (Item<IssuedCommand> item : items) {
-            IssuedCommand issued = item.payload();
+        for (Item<QueuedCommand> item : items) {
+            IssuedCommand issued = item.payload().issued();
             CommandOutcome outcome = issued.command().run(server, origin(MOUNT, issued));
             check(
                     LocalCommands.isAsExpected(item.expected(), outcome),

@@ -9,11 +9,13 @@ import org.keelfs.client.api.AccessRule;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.data.FileData;
+import org.keelfs.client.job.Jobs;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.lock.FileLocks;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.meta.QuietListener;
+import org.keelfs.client.meta.RestartedServer;
 import org.keelfs.client.meta.TestSession;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.model.Caller;
@@ -29,12 +31,21 @@ final class OneMount implements AutoCloseable {
     final Leases leases;
     final Vfs vfs;
 
+    private final class Resuming extends QuietListener {
+        @Override
+        public void onServerRestarted(RestartedServer restarted) {
+            if (restarted.hasSuspended()) {
+                vfs.resume(restarted);
+            }
+        }
+    }
+
     OneMount(RpcCaller peer, FileData data) {
         this(peer, data, KernelCache.NONE);
     }
 
     OneMount(RpcCaller peer, FileData data, KernelCache kernel) {
-        server = new TestSession(peer, new QuietListener(), TIMEOUT_MS);
+        server = new TestSession(peer, new Resuming(), TIMEOUT_MS);
         session = server.session;
         leases = new Leases(session, TIMEOUT_MS);
         session.open();
@@ -49,7 +60,7 @@ final class OneMount implements AutoCloseable {
                         cache,
                         data,
                         Clock.SYSTEM,
-                        new VfsOptions(AccessRule.ALL, false),
+                        new VfsOptions(AccessRule.ALL, false, Jobs.none()),
                         server.threads,
                         kernel);
     }

@@ -220,7 +220,12 @@ public final class FarNetwork implements AutoCloseable {
 
     /** Takes down the far side's link. */
     public void cut() {
-        run("ip -n " + router() + " link set dev outer down").orThrow();
+        run(linkCommand() + " down").orThrow();
+    }
+
+    /** For scripts: with "down" or "up" appended, this command cuts or restores the link. */
+    public String linkCommand() {
+        return "ip -n " + router() + " link set dev outer";
     }
 
     /** The router silently drops every packet from and to one address of this host. */

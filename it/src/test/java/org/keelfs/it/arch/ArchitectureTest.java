@@ -294,6 +294,7 @@ final class ArchitectureTest {
                     "meta",
                     "lease",
                     "lock",
+                    "job",
                     "namespace");
             check(
                     noClasses()
@@ -332,7 +333,7 @@ final class ArchitectureTest {
          */
         @Test
         void commandsGoThroughTheNamespaceWriter() {
-            clientPackageUses("namespace", "cache", "meta", "lease");
+            clientPackageUses("namespace", "api", "cache", "meta", "lease");
             check(
                     noClasses()
                             .that()
@@ -366,7 +367,8 @@ final class ArchitectureTest {
 
         @Test
         void cacheAndMetadataCallsStandAloneBelowTheLocks() {
-            clientPackageUses("lock", "meta");
+            clientPackageUses("lock", "api", "meta");
+            clientPackageUses("job", "api");
             clientPackageUses("cache");
             clientPackageUses("meta");
         }

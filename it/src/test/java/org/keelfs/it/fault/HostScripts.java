@@ -16,6 +16,8 @@ import org.keelfs.it.cluster.Shell;
  */
 final class HostScripts implements AutoCloseable {
     private static final Duration TIMEOUT = Duration.ofMinutes(15);
+    private static final String APPLICATIONS =
+            System.getProperty("keelfs.root") + "/it/src/test/resources/applications";
     private static final String FUNCTIONS =
 """
 signal() { local s=$1 p; shift; for p; do kill -$s $(<$D/pid/$p.pid); done; }
@@ -37,6 +39,8 @@ says() { grep -q -- "$1" said || { cat said >&2; return 1; }; }
 logged() { cat $D/log/*.log | grep -c -- "$1" || true; }
 before=$(logged 'is suspended: '); suspensions() { echo $(($(logged 'is suspended: ') - before)); }
 git() { command git -c user.name=a -c user.email=a@example.org -c gc.auto=0 "$@"; }
+# Changes these directories so often that their mount queues its next changes in them.
+busy() { perl -e 'for $d (@ARGV) { for (1..6) { mkdir("$d/busy") && rmdir("$d/busy") or die $! } }' "$@"; sync "$@"; }
 # A program that goes on after `touch go`. It has the directory in $d.
 program() {
   rm -f ready go
@@ -79,6 +83,16 @@ serve() {
                 .setting("dirty-age", "20s");
     }
 
+    /** Runs a script that can use the functions of {@code applications/jobs.sh}. */
+    void runWithJobs(String script) {
+        run(". " + APPLICATIONS + "/jobs.sh\n" + script);
+    }
+
+    /** Runs {@code applications/each_step.py}, which interrupts applications at each step. */
+    void runEachStep(String arguments) {
+        run("python3 -B " + APPLICATIONS + "/each_step.py " + arguments);
+    }
+
     void run(String script) {
         var variables = new HashMap<>(cluster.environment());
         variables.put("D", cluster.directory().toString());
@@ -86,7 +100,9 @@ serve() {
         variables.put("SOCKET", sockets.resolve("s" + ++count).toString());
         variables.put("N", "scene" + count);
         String begin = "A=$D/mnt1/$N B=$D/mnt2/$N C=$D/mnt3/$N; mkdir $N $A; cd $N; sync $A\n";
-        Shell.bash(directory, variables, FUNCTIONS + begin + script, TIMEOUT)
+        // A conflict stops the whole POSIX session, so each script gets one of its own.
+        String text = "set -euo pipefail\n" + FUNCTIONS + begin + script;
+        Shell.run(directory, variables, List.of("setsid", "-w", "bash", "-c", text), TIMEOUT)
                 .named(script)
                 .orThrow();
     }

@@ -94,19 +94,19 @@ is "$(<printed) $(<$B/data)" 'Input/output error next'; echo again >$A/data
 """);
     }
 
-    /** The times of the directory are no conflict, but the name is one. */
+    /** The script relies on the new names, so it must not remove or overwrite the old ones. */
     @Test
     @Tag(Tags.FAULTS)
     void aDroppedRenameCostsNoSyncedFile() {
         hosts.run(
 """
-mkdir $A/d; ls $A/d; for f in mail conf; do echo synced >$A/d/$f; done; sync $A/d/*
+mkdir $A/d; for f in mail conf; do echo synced >$A/d/$f; done; sync $A/d/*; busy $A/d
 signal STOP metadata1; : >$A/d/sent; sleep 0.3
-perl -e 'chdir shift; utime(1, 1, "."); open(F, ">free"); open(F, ">taken");
-  link("mail", "read") && rename("conf", "old") or die $!' $A/d
-signal STOP mount1; signal CONT metadata1; : >$B/d/taken; signal CONT mount1
-exits 1 rm $A/d/mail; exits 1 cp /dev/null $A/d/conf
-is "$(cat $B/d/{free,mail,conf} | xargs)" 'synced synced'; rm $A/d/mail
+perl -e 'chdir shift; link("mail", "read") && rename("conf", "old") or die $!' $A/d
+signal STOP mount1; signal CONT metadata1; : >$B/d/other; signal CONT mount1
+exits 1 rm $A/d/mail; says 'Input/output error'; exits 1 cp /dev/null $A/d/conf
+is "$(cat $B/d/{mail,conf} | xargs)" 'synced synced'
+$KEELFS job release $A; rm $A/d/mail
 """);
     }
 
@@ -152,7 +152,7 @@ exits 1 flock -n $B/db true; is $(<$B/db) later
         hosts.run(
 """
 for release in '' 'close(L)'; do
-  echo base >$A/data; : >$A/lock; sync $A/*
+  rm -f $A/lock; echo base >$A/data; : >$A/lock; sync $A/*
   program $A 'open(L, "+<$d/lock"); flock(L, LOCK_EX);
     open(F, "+<$d/data"); syswrite(F, "late"); '"$release" 'print F->sync ? "saved" : $!'
   signal STOP mount1; is $(flock $B/lock cat $B/data) base
@@ -167,19 +167,20 @@ done
     void queuedNamesArriveUpToTheFirstConflict() {
         hosts.run(
 """
-mkdir $A/d; ls $A/d; : >$A/d/first; sync $A/d
+mkdir $A/{d,e}; sync $A; busy $A/{d,e}
 signal STOP metadata1
 : >$A/d/sent; sleep 0.3
-echo A >$A/d/free; echo A >$A/d/taken; echo A >$A/d/behind
+echo A >$A/d/before; echo A >$A/e/conflict; echo A >$A/d/after
 signal STOP mount1; signal CONT metadata1
-exits 1 test -e $B/d/free; echo B >$B/d/taken; echo B >$B/d/other
+exits 1 test -e $B/d/before; echo B >$B/e/unrelated
 signal CONT mount1; exits 3 $KEELFS sync $A
 for m in $A $B; do
-  is "$(ls $m/d | xargs)" 'first free other sent taken'
-  is "$(cat $m/d/{free,other,taken} | xargs)" 'A B B'
+  is "$(ls $m/d | xargs) / $(ls $m/e)" 'before sent / unrelated'
+  is "$(cat $m/d/before $m/e/unrelated | xargs)" 'A B'
 done
-for f in taken behind; do await "grep -qs A $D/mnt2/lost+found/*/*-$f"; done
-exits 1 test -e $A/d/behind; echo again >$A/d/behind; is $(<$B/d/behind) again
+for f in conflict after; do await "grep -qs A $D/mnt2/lost+found/*/*-$f"; done
+exits 1 touch $A/d/after; $KEELFS job release $A
+echo again >$A/d/after; is $(<$B/d/after) again
 admin fsck
 """);
     }
@@ -203,7 +204,7 @@ is $(<$B/f) Late; grep -Ex 'base|late' $D/mnt2/.snapshots/$N/$N/f
     void ofTwoPausedWritersTheLaterOneWins() {
         hosts.run(
 """
-echo base >$A/f; sync $A/f
+echo base >$A/f; touch $A/{a,b}; sync $A/f
 printf AAAA | dd of=$A/f conv=notrunc status=none; echo A >$A/a; signal STOP mount1
 printf BB | dd of=$B/f conv=notrunc,fsync status=none
 printf b | dd of=$B/f conv=notrunc status=none; echo B >$B/b; signal STOP mount2

@@ -334,9 +334,14 @@ final class FileLocksTest {
         }
         assertEquals("EIO", a.ask("read 0"));
         assertEquals("EIO", a.ask("write 0 lost"));
-        a.does("write 2 fine");
+        assertEquals("EIO", a.ask("write 2 stopped"));
         assertEquals("ok after!", b.ask("read 0"));
         a.does("close 0");
+        // The kernel tells the mount of the last close in the background.
+        Cluster.await(
+                Duration.ofSeconds(30),
+                "the end of the stop",
+                () -> a.ask("write 2 fine").equals("ok"));
         a.does("open 0 " + file(1, "f"));
         assertEquals("ok after!", a.ask("read 0"));
     }

@@ -4,7 +4,6 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
-import org.keelfs.lease.LateChanges;
 import org.keelfs.model.InodeId;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
@@ -40,9 +39,9 @@ final class SimCommandQueue {
         return queue.stream().anyMatch(command -> command.inode == inode);
     }
 
-    void beginReplay(LateChanges late) {
+    void beginReplay(SimVerdicts late) {
         queue.stream()
-                .filter(command -> !late.keeps(new InodeId(command.inode), command.sinceNs))
+                .filter(command -> !late.keepsCommand(new InodeId(command.inode), command.sinceNs))
                 .forEach(conflicts::add);
         session.replaying = !queue.isEmpty();
         send();

@@ -40,7 +40,7 @@ final class SimFileLock {
     /** The last release under the present delegation. */
     private OptionalLong releasedNs = OptionalLong.empty();
 
-    /** As for {@link org.keelfs.lease.LateChanges}. */
+    /** As for {@link SimVerdicts}. */
     OptionalLong lostNs = OptionalLong.empty();
 
     SimFileLock(FailoverRun run, SimHost host, SimMount.Session session) {

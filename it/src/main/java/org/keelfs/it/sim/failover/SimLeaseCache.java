@@ -200,7 +200,7 @@ class SimLeaseCache {
     }
 
     final void ask(long incarnation, BiConsumer<ReclaimLeasesRequest, ReclaimLeasesReply> then) {
-        var request = ReclaimLeasesRequest.newBuilder().setSession(session.id);
+        var request = ReclaimLeasesRequest.newBuilder().setByContents(true).setSession(session.id);
         for (Cached cached : inodes.values()) {
             LeaseMode mode = cached.holder.toReclaim();
             if (mode != LeaseMode.NONE) {

@@ -9,7 +9,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
-import org.keelfs.lease.LateChanges;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.lease.LeaseVerdict;
 import org.keelfs.model.InodeId;
@@ -27,8 +26,8 @@ import org.keelfs.wire.proto.MetadataProto.SealedRequest;
 
 /**
  * A model of a mount that resumes after a suspension, and of its programs. They read, overwrite and
- * chmod a few files, with and without a lock, and seldom sync. The product's {@link LateChanges}
- * decides what is still sent.
+ * chmod a few files, with and without a lock, and seldom sync. {@link SimVerdicts} decides what is
+ * still sent.
  */
 final class SimResumingCache extends SimLeaseCache {
     private static final int FILES = 4;
@@ -297,11 +296,11 @@ final class SimResumingCache extends SimLeaseCache {
     private void resume(Map<InodeId, LeaseVerdict> verdicts, Runnable then) {
         run.trace("%s resumes with %s", host.name, verdicts);
         run.counts.resumptions++;
-        var late = new LateChanges(verdicts, run.rules.lockLostNs(lock.lostNs));
+        var late = new SimVerdicts(verdicts, run.rules.lockLostNs(lock.lostNs));
         verdicts.forEach(
                 (inode, verdict) -> {
                     var write = dirty.get(inode.value());
-                    boolean drops = write != null && !late.keeps(inode, write.sinceNs);
+                    boolean drops = write != null && !late.keepsData(inode, write.sinceNs);
                     if (write != null && drops) {
                         dirty.remove(write.inode);
                         run.counts.conflicts++;
@@ -314,7 +313,7 @@ final class SimResumingCache extends SimLeaseCache {
         queue.beginReplay(late);
         List<Long> unchanged =
                 dirty.keySet().stream()
-                        .filter(inode -> verdicts.get(new InodeId(inode)) == LeaseVerdict.UNCHANGED)
+                        .filter(inode -> verdicts.get(new InodeId(inode)) != LeaseVerdict.KEPT)
                         .toList();
         run.counts.lateWrites += unchanged.size();
         unchanged.forEach(inode -> run.late.onAttempt(session.id, inode));
@@ -327,7 +326,8 @@ final class SimResumingCache extends SimLeaseCache {
                 ResumeRequest.newBuilder()
                         .setSession(session.id)
                         .setServerIncarnation(asked)
-                        .addAllInodes(inodes);
+                        .addAllInodes(inodes)
+                        .setByContents(true);
         session.call(
                 method,
                 () -> session.incarnation() == asked ? request.build() : null,

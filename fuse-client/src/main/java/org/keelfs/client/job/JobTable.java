@@ -1,0 +1,162 @@
+package org.keelfs.client.job;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.client.api.Job;
+import org.keelfs.client.job.ProcessTable.ProcessStatus;
+
+/**
+ * Finds the job of a process. A job and its ancestors are looked up at the job's first call,
+ * because a short program such as mkdir(1) has ended by the time its change turns out to be lost. A
+ * job is forgotten soon after its last process ends, since Linux reuses session IDs. Thread-safe.
+ */
+final class JobTable {
+    /** File servers that act for many users. smbd adds its role or its client to its name. */
+    private static final Pattern GATEWAY = Pattern.compile("smbd([\\[:-].*)?|ganesha\\.nfsd");
+
+    /** Ends a walk up a process tree that changes while it is read. */
+    private static final int ANCESTORS_MAX = 256;
+
+    private static final int INIT = 1;
+
+    /** A job that has processes. */
+    static final class LiveJob {
+        final Job job;
+
+        /** The session leader, or the first process seen if the leader had ended by then. */
+        final @Nullable ProcessStatus leader;
+
+        /** A process of the job. As long as it runs, the process table need not be searched. */
+        private volatile int member;
+
+        /** Whether the last search found no process. A search can miss a job that forks. */
+        private volatile boolean missed;
+
+        LiveJob(Job job, @Nullable ProcessStatus leader, int member) {
+            this.job = job;
+            this.leader = leader;
+            this.member = member;
+        }
+    }
+
+    private final ProcessTable processes;
+    private final Map<Integer, LiveJob> bySession = new ConcurrentHashMap<>();
+
+    /** The job that has started a process, by process ID; see {@link #noteChildren}. */
+    private final Map<Integer, Job> startedBy = new ConcurrentHashMap<>();
+
+    JobTable(ProcessTable processes) {
+        this.processes = processes;
+    }
+
+    /** The job of a process or thread. */
+    Job of(int thread) {
+        return of(thread, ANCESTORS_MAX);
+    }
+
+    private Job of(int thread, int ancestorsLeft) {
+        int session = processes.sessionOf(thread);
+        if (session == 0) {
+            return Job.GATEWAY;
+        }
+        LiveJob known = bySession.get(session);
+        if (known == null) {
+            LiveJob found = inspect(session, thread, ancestorsLeft);
+            known = bySession.computeIfAbsent(session, _ -> found);
+        }
+        known.missed = false;
+        return known.job;
+    }
+
+    /** Remembers the children of a thread, so that they stay descendants of its job if it exits. */
+    void noteChildren(int thread) {
+        Job job = of(thread);
+        if (job.canBeStopped()) {
+            processes.children(thread).forEach(child -> startedBy.put(child, job));
+        }
+    }
+
+    private LiveJob inspect(int session, int thread, int ancestorsLeft) {
+        int member = processes.status(session) != null ? session : thread;
+        ProcessStatus leader = processes.status(member);
+        if (leader != null && leader.uid() == 0 && GATEWAY.matcher(leader.program()).matches()) {
+            return new LiveJob(Job.GATEWAY, leader, member);
+        }
+        return new LiveJob(
+                new Job(session, parentOf(session, leader, ancestorsLeft)), leader, member);
+    }
+
+    /**
+     * The job of the nearest ancestor in another session. init adopts orphans, and starts no job.
+     */
+    private @Nullable Job parentOf(int session, @Nullable ProcessStatus member, int ancestorsLeft) {
+        ProcessStatus at = member;
+        for (int left = ancestorsLeft; at != null && left > 0; left--) {
+            if (startedBy.get(at.pid()) instanceof Job starter && starter.id() != session) {
+                return starter;
+            }
+            if (at.parent() <= INIT) {
+                break;
+            }
+            if (processes.sessionOf(at.parent()) != session) {
+                Job parent = of(at.parent(), left - 1);
+                return parent.canBeStopped() ? parent : null;
+            }
+            at = processes.status(at.parent());
+        }
+        return null;
+    }
+
+    /** The entry of a job, or null if the job has ended or can never be stopped. */
+    @Nullable LiveJob live(Job job) {
+        LiveJob known = bySession.get(job.id());
+        return known != null && known.job.equals(job) ? known : null;
+    }
+
+    /** Forgets the jobs for which this call and the last one have found no process. */
+    void sweep() {
+        startedBy.keySet().removeIf(process -> processes.sessionOf(process) == 0);
+        List<Integer> unsure = new ArrayList<>();
+        bySession.forEach(
+                (session, live) -> {
+                    if (!isMember(live.member, session, live)) {
+                        unsure.add(session);
+                    }
+                });
+        List<Integer> all = unsure.isEmpty() ? List.of() : processes.all();
+        Map<Integer, List<Integer>> members =
+                all.stream().collect(Collectors.groupingBy(processes::sessionOf));
+        for (int session : unsure) {
+            bySession.computeIfPresent(
+                    session,
+                    (_, live) ->
+                            keepIfAlive(session, live, members.getOrDefault(session, List.of())));
+        }
+    }
+
+    private @Nullable LiveJob keepIfAlive(int session, LiveJob live, List<Integer> candidates) {
+        for (int process : candidates) {
+            if (isMember(process, session, live)) {
+                live.member = process;
+                live.missed = false;
+                return live;
+            }
+        }
+        boolean missedBefore = live.missed;
+        live.missed = true;
+        return missedBefore ? null : live;
+    }
+
+    /** A zombie keeps its session ID reserved, but should not keep a stop in the list. */
+    private boolean isMember(int process, int session, LiveJob live) {
+        return processes.sessionOf(process) == session
+                && (!live.job.isStopped()
+                        || live.leader == null
+                        || processes.status(process) != null);
+    }
+}

@@ -1,0 +1,261 @@
+package org.keelfs.client.job;
+
+import java.util.Comparator;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.client.api.Call;
+import org.keelfs.client.api.Job;
+import org.keelfs.client.job.JobTable.LiveJob;
+import org.keelfs.client.job.ProcessTable.ProcessStatus;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Decides which callers of a mount may change something (rule 3 of docs/design/suspension.md).
+ *
+ * <p>A job that has lost a command is stopped until it has no process left, or until it is
+ * released. A job that has lost a lock is stopped until the lock's handle is closed, which a
+ * descendant may have inherited. A process that has only lost dirty data gets one error.
+ * Thread-safe; no method waits for a server.
+ */
+public final class Jobs {
+    private static final Logger LOG = LoggerFactory.getLogger(Jobs.class);
+
+    /** The reasons for which one job is stopped. Guarded by the {@link Jobs}. */
+    private static final class Stop {
+        boolean lostCommand;
+
+        /** The open handles through which the job held the locks that it has lost. */
+        final Set<Long> lockHandles = new LinkedHashSet<>();
+
+        String reason() {
+            return lostCommand
+                    ? "it has lost a change of names or attributes"
+                    : "it has lost a file lock";
+        }
+    }
+
+    /** A process has lost dirty data, and does not know that while {@code isUnreported} is true. */
+    private record LostData(int process, BooleanSupplier isUnreported) {}
+
+    private final ProcessTable processes;
+    private final JobTable table;
+    private final String mountPoint;
+
+    /** Changed only under this object's lock. */
+    private final Map<Job, Stop> stops = new ConcurrentHashMap<>();
+
+    private final Map<Job, Set<LostData>> lostData = new ConcurrentHashMap<>();
+
+    private volatile Consumer<Job> beforeStopEnds = _ -> {};
+
+    /**
+     * @param mountPoint the directory that the log names in the command to release a job
+     */
+    public Jobs(ProcessTable processes, String mountPoint) {
+        this.processes = processes;
+        this.table = new JobTable(processes);
+        this.mountPoint = mountPoint;
+    }
+
+    /** For a client that serves no other processes. All of its calls belong to {@link Job#NONE}. */
+    public static Jobs none() {
+        return new Jobs(ProcessTable.NONE, "");
+    }
+
+    /** Returns the call with its job. */
+    public Call identify(Call call) {
+        return processes.equals(ProcessTable.NONE) ? call : call.in(table.of(call.pid()));
+    }
+
+    /**
+     * Begins a call that changes something, and returns it with its job.
+     *
+     * @throws FsException EIO if the job is stopped, or has yet to learn of lost data
+     */
+    public Call admit(Call call) {
+        Call identified = identify(call);
+        reportLostData(identified);
+        identified.job().requireRunning();
+        identified.job().onChange(System.nanoTime());
+        return identified;
+    }
+
+    private void reportLostData(Call call) {
+        if (lostData.get(call.job()) instanceof Set<LostData> losses
+                && processes.status(call.pid()) instanceof ProcessStatus caller
+                && losses.removeIf(
+                        loss -> loss.process == caller.pid() && loss.isUnreported.getAsBoolean())) {
+            throw new FsException(Errno.EIO, "an earlier write of this process was lost");
+        }
+    }
+
+    /**
+     * Data that this thread has written is lost. The next change by its process fails, unless
+     * fsync(2) has reported the loss by then.
+     */
+    public void onDataLost(Job job, int thread, BooleanSupplier isUnreported) {
+        if (job.canBeStopped()
+                && processes.sessionOf(thread) == job.id()
+                && processes.status(thread) instanceof ProcessStatus writer) {
+            lostData.compute(
+                    job,
+                    (_, known) -> {
+                        Set<LostData> losses =
+                                known == null ? ConcurrentHashMap.newKeySet() : known;
+                        losses.add(new LostData(writer.pid(), isUnreported));
+                        return losses;
+                    });
+        }
+    }
+
+    /** Stops a job whose command was cancelled after the job had got a successful reply. */
+    public void onCommandLost(Job job) {
+        if (table.live(job) != null) {
+            stop(job, stop -> stop.lostCommand = true);
+        }
+    }
+
+    /** Stops a job that has lost the locks of this handle, until {@link #onClosed}. */
+    public void onLockLost(Job job, long handle) {
+        if (job.canBeStopped()) {
+            stop(job, stop -> stop.lockHandles.add(handle));
+        }
+    }
+
+    private synchronized void stop(Job job, Consumer<Stop> addReason) {
+
+        boolean isNew = !stops.containsKey(job);
+        Stop stop = stops.computeIfAbsent(job, _ -> new Stop());
+        addReason.accept(stop);
+        job.setStopped(true);
+        if (isNew) {
+            LOG.error(
+                    "Job {} is stopped, because {}. Its changes fail with EIO. To let it continue, run: keelfs job release {} {}",
+                    job.id(),
+                    stop.reason(),
+                    mountPoint,
+                    job.id());
+        }
+    }
+
+    /**
+     * A process closes its descriptor of a handle that keeps its lock, so another process has
+     * inherited the handle. A program that takes a lock and then becomes a daemon does that when
+     * its first process exits. The daemon is about to lose its parent, but must stop with the
+     * lock's job.
+     */
+    public void onLockInherited(Call call) {
+        table.noteChildren(call.pid());
+    }
+
+    /** Whether any job is stopped. */
+    public boolean isAnyStopped() {
+        return !stops.isEmpty();
+    }
+
+    /** Sets the listener that gets each job just before its stop ends. It must not wait. */
+    public void beforeStopEnds(Consumer<Job> listener) {
+        beforeStopEnds = listener;
+    }
+
+    /** A handle is closed, so its job no longer relies on the locks that it had. */
+    public void onClosed(long handle) {
+        if (stops.isEmpty()) {
+            return;
+        }
+        synchronized (this) {
+            stops.forEach(
+                    (job, stop) -> {
+                        if (stop.lockHandles.remove(handle)
+                                && stop.lockHandles.isEmpty()
+                                && !stop.lostCommand) {
+                            end(job, "it has closed the file of its lost lock");
+                        }
+                    });
+        }
+    }
+
+    /**
+     * Ends the stop of a job on request. Root may release any job, and other users the jobs that
+     * they lead or belong to.
+     *
+     * @param id the session ID; 0 for the job of the asking thread
+     * @param uid of the user that asks
+     * @return the job that was released
+     * @throws FsException ENOENT if no such job is stopped, EPERM if it is another user's
+     */
+    public synchronized StoppedJob release(int id, int uid, int thread) {
+        Job own = table.of(thread);
+        Job job =
+                stops.keySet().stream()
+                        .filter(each -> id == 0 ? own.isWithin(each) : each.id() == id)
+                        .findFirst()
+                        .orElseThrow(() -> new FsException(Errno.ENOENT, "no such job is stopped"));
+        StoppedJob released = describe(job);
+        FsException.require(belongsTo(job, uid, own), Errno.EPERM, "the job is another user's");
+        lostData.keySet().removeIf(each -> each.isWithin(job));
+        end(job, "user " + Integer.toUnsignedString(uid) + " has released it");
+        return released;
+    }
+
+    /** The stopped jobs that this user may release, and those that stop the asking thread. */
+    public synchronized List<StoppedJob> stopped(int uid, int thread) {
+        Job own = table.of(thread);
+        return stops.keySet().stream()
+                .filter(job -> belongsTo(job, uid, own) || own.isWithin(job))
+                .map(this::describe)
+                .sorted(Comparator.comparingInt(StoppedJob::job))
+                .toList();
+    }
+
+    private boolean belongsTo(Job job, int uid, Job own) {
+        return uid == 0 || job.equals(own) || describe(job).uid() == uid;
+    }
+
+    private StoppedJob describe(Job job) {
+        String reason = Objects.requireNonNull(stops.get(job)).reason();
+        return table.live(job) instanceof LiveJob live && live.leader != null
+                ? new StoppedJob(job.id(), live.leader.uid(), live.leader.program(), reason)
+                : new StoppedJob(job.id(), -1, "", reason);
+    }
+
+    private void end(Job job, String why) {
+        beforeStopEnds.accept(job);
+        job.setStopped(false);
+        stops.remove(job);
+        LOG.info("Job {} is no longer stopped: {}", job.id(), why);
+    }
+
+    /** Forgets the jobs and processes that have ended. Called about every second, by one thread. */
+    public void sweep() {
+        table.sweep();
+        for (Job job : lostData.keySet()) {
+            lostData.computeIfPresent(
+                    job,
+                    (_, losses) -> {
+                        losses.removeIf(
+                                loss ->
+                                        !loss.isUnreported.getAsBoolean()
+                                                || processes.sessionOf(loss.process) != job.id());
+                        return losses.isEmpty() ? null : losses;
+                    });
+        }
+        synchronized (this) {
+            stops.forEach(
+                    (job, stop) -> {
+                        if (stop.lockHandles.isEmpty() && table.live(job) == null) {
+                            end(job, "it has ended");
+                        }
+                    });
+        }
+    }
+}

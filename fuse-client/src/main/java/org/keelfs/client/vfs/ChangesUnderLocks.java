@@ -1,0 +1,73 @@
+package org.keelfs.client.vfs;
+
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Gatherers;
+import java.util.stream.Stream;
+import org.keelfs.client.api.Job;
+import org.keelfs.client.inode.WriteBacks;
+import org.keelfs.client.job.Jobs;
+import org.keelfs.client.lock.LockedChanges;
+import org.keelfs.client.lock.ReleasedLock;
+import org.keelfs.client.namespace.QueuedCommand;
+import org.keelfs.model.InodeId;
+import org.keelfs.namespace.Replay;
+import org.keelfs.namespace.WriteBackCommand;
+
+/**
+ * Finds the changes that a job has made under a lock, in the write buffer and in the command queue.
+ */
+record ChangesUnderLocks(VfsParts parts, WriteBacks writeBacks, Jobs jobs, LostChanges lost)
+        implements LockedChanges {
+    /** Small files whose layouts one call asks for. */
+    private static final int TOGETHER_MAX = 512;
+
+    @Override
+    public List<InodeId> unsaved(ReleasedLock lock) {
+        // A size moves from its file into the queue, so the files are examined first.
+        Set<InodeId> written = Set.copyOf(writtenUnder(lock));
+        List<InodeId> dirty = written.stream().filter(parts.writers()::hasUnsentData).toList();
+        Stream<InodeId> queued =
+                parts.writer().queued().stream()
+                        .filter(each -> Replay.isChange(each.command()))
+                        .filter(
+                                each ->
+                                        each.command() instanceof WriteBackCommand writeBack
+                                                ? written.contains(writeBack.inode())
+                                                : lock.covers(
+                                                        each.job(), each.sinceNs(), each.sinceNs()))
+                        .flatMap(QueuedCommand::written);
+        return Stream.concat(dirty.stream(), queued).toList();
+    }
+
+    private List<InodeId> writtenUnder(ReleasedLock lock) {
+        return parts.writers()
+                .filesWith(writes -> lock.covers(writes.job(), writes.firstNs(), writes.lastNs()));
+    }
+
+    @Override
+    public void store(ReleasedLock lock) {
+        List<InodeId> files =
+                writtenUnder(lock).stream().filter(parts.writers()::hasUnsentData).toList();
+        if (files.size() > 1) {
+            files.stream()
+                    .gather(Gatherers.windowFixed(TOGETHER_MAX))
+                    .forEach(some -> parts.data().flushTogether(some).join());
+        }
+        for (InodeId file : files) {
+            parts.data().flush(file);
+            writeBacks.send(file);
+        }
+        parts.writer().drain();
+    }
+
+    @Override
+    public void stop(Job job, long handle) {
+        jobs.onLockLost(job, handle);
+    }
+
+    @Override
+    public void discard(Job job, long sinceNs) {
+        lost.discard(job, sinceNs);
+    }
+}
