@@ -86,7 +86,7 @@ public final class DirectoryDelegation {
     }
 
     /** The removals that a thread has made since its last other change or pause. */
-    private record Removals(int count, long lastNs) {}
+    private record Streak(int count, long lastNs) {}
 
     private final NamespaceWriter names;
     private final Leases leases;
@@ -94,7 +94,7 @@ public final class DirectoryDelegation {
     private final DirectoryOperations directories;
     private final Map<InodeId, Seen> seen = BoundedMap.fifo(REMEMBERED_MAX);
 
-    private final Map<Integer, Removals> removalsByThread = BoundedMap.fifo(REMEMBERED_MAX);
+    private final Map<Integer, Streak> removalsByThread = BoundedMap.fifo(REMEMBERED_MAX);
 
     public DirectoryDelegation(
             Leases leases, NamespaceWriter writer, DirectoryOperations directories) {
@@ -127,11 +127,11 @@ public final class DirectoryDelegation {
         long nowNs = System.nanoTime();
         removalsByThread.put(
                 call.pid(),
-                new Removals(Math.min(removalsInRow(call, nowNs) + 1, REMOVALS_IN_ROW), nowNs));
+                new Streak(Math.min(removalsInRow(call, nowNs) + 1, REMOVALS_IN_ROW), nowNs));
     }
 
     private int removalsInRow(Call call, long nowNs) {
-        return removalsByThread.get(call.pid()) instanceof Removals last
+        return removalsByThread.get(call.pid()) instanceof Streak last
                         && nowNs - last.lastNs <= TOGETHER_NS
                 ? last.count
                 : 0;

@@ -479,8 +479,7 @@ final class FileOperations {
                 state.writeRefused = true;
             }
             // A recorded loss comes first: if a conflict has cancelled the creation of the file,
-            // the
-            // flush fails only because the file does not exist.
+            // the flush fails only because the file does not exist.
             Errno error = open == null ? null : state.errors.after(open.errorsSeen);
             if (open != null && (error != null || failure != null)) {
                 open.errorsSeen = state.errors.tell();
