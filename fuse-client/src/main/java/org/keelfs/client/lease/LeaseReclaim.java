@@ -31,28 +31,34 @@ final class LeaseReclaim {
     private static final Logger LOG = LoggerFactory.getLogger(LeaseReclaim.class);
 
     private final MetadataSession session;
+    private final LeaseEntries entries;
     private final LeaseReturns returns;
     private final RestartedServer server;
 
-    LeaseReclaim(MetadataSession session, LeaseReturns returns, RestartedServer server) {
+    LeaseReclaim(
+            MetadataSession session,
+            LeaseEntries entries,
+            LeaseReturns returns,
+            RestartedServer server) {
         this.session = session;
+        this.entries = entries;
         this.returns = returns;
         this.server = server;
     }
 
     private record Held(InodeId inode, LeaseEntry entry, LeaseMode mode) {}
 
-    void run(Map<InodeId, LeaseEntry> entries) {
-        pages(held(entries)).forEach(this::reclaim);
+    void run() {
+        pages(held()).forEach(this::reclaim);
     }
 
     private static List<List<Held>> pages(Collection<Held> all) {
         return all.stream().gather(Gatherers.windowFixed(MessageLimits.RECLAIMS_MAX)).toList();
     }
 
-    private static List<Held> held(Map<InodeId, LeaseEntry> entries) {
+    private List<Held> held() {
         List<Held> held = new ArrayList<>();
-        for (var e : entries.entrySet()) {
+        for (var e : entries.all().entrySet()) {
             try (LeaseEntry entry = e.getValue().lock()) {
                 LeaseMode mode = entry.holder.toReclaim();
                 if (mode != LeaseMode.NONE) {
@@ -69,9 +75,9 @@ final class LeaseReclaim {
      * @param queued inodes that queued commands change; the mount may have removed them
      * @return incomplete unless the server is still there
      */
-    Map<InodeId, LeaseVerdict> judge(Map<InodeId, LeaseEntry> entries, Collection<InodeId> queued) {
+    Map<InodeId, LeaseVerdict> judge(Collection<InodeId> queued) {
         Map<InodeId, Held> claims = new LinkedHashMap<>();
-        held(entries).forEach(lease -> claims.put(lease.inode, lease));
+        held().forEach(lease -> claims.put(lease.inode, lease));
         queued.forEach(
                 inode ->
                         claims.computeIfAbsent(
@@ -113,7 +119,7 @@ final class LeaseReclaim {
         for (int i = 0; reply != null && i < leases.size(); i++) {
             Held lease = leases.get(i);
             if (reply.getGenerations(i) != 0) {
-                onGranted(lease.inode, lease.entry, reply.getGenerations(i));
+                onGranted(lease.inode, reply.getGenerations(i));
             } else {
                 // Nothing is lost with a lease in a deleted snapshot.
                 LOG.atLevel(lease.inode.isInSnapshot() ? Level.DEBUG : Level.WARN)
@@ -126,9 +132,15 @@ final class LeaseReclaim {
         }
     }
 
-    private void onGranted(InodeId inode, LeaseEntry entry, long generation) {
+    /**
+     * Keeps a reclaimed lease, or returns it if the mount has given it up since the request. The
+     * inode is looked up again, because a return may have removed its entry meanwhile, and a
+     * program may already hold the reclaimed lease in a new entry.
+     */
+    private void onGranted(InodeId inode, long generation) {
+        LeaseEntry entry = entries.locked(inode);
         boolean gives;
-        try (LeaseEntry _ = entry.lock()) {
+        try (entry) {
             gives =
                     !entry.holder.onReclaimed(generation)
                             && entry.holder.onRecall(generation, LeaseMode.NONE);

@@ -101,12 +101,12 @@ public final class LeaseReturns {
      * go on.
      */
     public void reclaimAll(RestartedServer server) {
-        new LeaseReclaim(session, this, server).run(entries.all());
+        new LeaseReclaim(session, entries, this, server).run();
     }
 
     /** {@link LeaseReclaim#judge}. */
     public Map<InodeId, LeaseVerdict> judgeAll(RestartedServer server, Collection<InodeId> queued) {
-        return new LeaseReclaim(session, this, server).judge(entries.all(), queued);
+        return new LeaseReclaim(session, entries, this, server).judge(queued);
     }
 
     /** The server granted no lease on an inode that this mount created: drops all state of it. */

@@ -8,9 +8,11 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.protobuf.MessageLite;
 import java.util.List;
+import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -83,7 +85,8 @@ class LeaseReclaimTest {
     private static final class Restarting implements RpcCaller {
         private final AtomicLong incarnation = new AtomicLong(1);
         private volatile long reclaimed = 1;
-        private volatile Runnable removal = () -> {};
+        private volatile Runnable beforeAnswer = () -> {};
+        private final Queue<Long> returnedGenerations = new ConcurrentLinkedQueue<>();
         private final AtomicInteger answers = new AtomicInteger();
         private final AtomicInteger unanswered = new AtomicInteger();
 
@@ -122,11 +125,14 @@ class LeaseReclaimTest {
                 }
                 case RECLAIM_LEASES -> reclaim((ReclaimLeasesRequest) body);
                 case ACQUIRE_LEASE -> acquired.isDone() ? Replies.failed(RpcStatus.REFUSED) : ask();
-                default -> takeBack();
+                default -> takeBack(body);
             };
         }
 
-        private CompletableFuture<RpcReply> takeBack() {
+        private CompletableFuture<RpcReply> takeBack(MessageLite body) {
+            if (body instanceof ReturnLeaseRequest request) {
+                returnedGenerations.add(request.getGeneration());
+            }
             CountDownLatch silent = returning;
             if (silent == null) {
                 return Replies.of(ReturnLeaseReply.getDefaultInstance());
@@ -143,11 +149,9 @@ class LeaseReclaimTest {
                 unanswered.incrementAndGet();
                 return Replies.failed(RpcStatus.UNREACHABLE);
             }
+            beforeAnswer.run();
             var reply = ReclaimLeasesReply.newBuilder();
             for (var lease : request.getLeasesList()) {
-                if (lease.getInode() == REMOVED.value()) {
-                    removal.run();
-                }
                 boolean refused = lease.getInode() == REFUSED.value();
                 reply.addGenerations(refused ? 0 : 1_000 * incarnation.get() + lease.getInode());
             }
@@ -199,7 +203,7 @@ class LeaseReclaimTest {
     @Test
     void whatGoesBackMeanwhileHoldsUpNothing() throws InterruptedException {
         leases.onGrant(grant(REMOVED.value(), 1), () -> {});
-        server.removal = () -> leases.drop(REMOVED);
+        server.beforeAnswer = () -> leases.drop(REMOVED);
         server.restart(Integer.MAX_VALUE);
         assertTrue(returned.await(10, TimeUnit.SECONDS), "the server is told that it is not held");
     }
@@ -218,6 +222,34 @@ class LeaseReclaimTest {
         await().until(() -> server.reclaimed == server.incarnation.get());
         server.returning = null;
         assertEquals(1, server.answers.get(), "no reclaim was asked for");
+    }
+
+    /**
+     * A return overtakes the reclaim, and a program gets the reclaimed lease before the mount has
+     * handled the reclaim's answer. The server must keep this lease until the mount has flushed it.
+     */
+    @Test
+    void aLeaseThatIsReturnedAndAcquiredAgainDuringItsReclaimStays() {
+        var file = new InodeId(8);
+        long reclaimed = 2_008;
+        leases.onGrant(grant(file.value(), 1), () -> {});
+        server.beforeAnswer =
+                () -> {
+                    recallAndAwaitReturn(file, 1);
+                    leases.onGrant(grant(file.value(), reclaimed), () -> {});
+                };
+        server.restart(1);
+        await().until(() -> server.reclaimed == server.incarnation.get());
+        // Lets any return end that the reclaim has started.
+        mount.threads.close();
+        assertTrue(leases.holds(file, LeaseMode.WRITE));
+        assertEquals(List.of(1L), List.copyOf(server.returnedGenerations));
+    }
+
+    private void recallAndAwaitReturn(InodeId file, long generation) {
+        new LeaseReturns(session, leases, KernelCache.NONE, new NothingKept())
+                .onRecalls(Replies.recall(file, generation));
+        await().until(() -> leases.entries.get(file) == null);
     }
 
     @Test
