@@ -22,7 +22,9 @@ public final class LeaseHolder {
         /** Still closing. The return is sent, and nothing stays. */
         RETURN_SENT,
         /** Still closing. The return is sent, and READ stays. */
-        DOWNGRADE_SENT
+        DOWNGRADE_SENT,
+        /** Still closing. The lease is lost, but the driver may still be flushing it. */
+        LOST
     }
 
     /** Volatile: other threads read it without the driver's lock. */
@@ -31,6 +33,7 @@ public final class LeaseHolder {
     private Phase phase = Phase.HELD;
     private LeaseMode keep = LeaseMode.NONE;
     private long generation;
+    private long returnNumber;
     private int users;
 
     /** Users other than I/O of the kernel. */
@@ -203,6 +206,7 @@ public final class LeaseHolder {
 
     private void begin(LeaseMode keepMode) {
         phase = Phase.RECALLED;
+        returnNumber++;
         keep = keepMode;
         ioWhileRecalled = 0;
     }
@@ -233,7 +237,7 @@ public final class LeaseHolder {
 
     /** The lease is flushed, and its return leaves now. {@code keepMode} stays. */
     public void onReturnSent(LeaseMode keepMode) {
-        if (isClosing()) {
+        if (isClosing() && phase != Phase.LOST) {
             phase = keepMode == LeaseMode.READ ? Phase.DOWNGRADE_SENT : Phase.RETURN_SENT;
         }
     }
@@ -256,12 +260,24 @@ public final class LeaseHolder {
     }
 
     /**
+     * Identifies the latest return, from 1. Unlike the generation, a reclaim does not change it.
+     */
+    public long returnNumber() {
+        return returnNumber;
+    }
+
+    /** Whether this return has still to be completed: its lease is neither returned nor lost. */
+    public boolean isReturnPending(long number) {
+        return number == returnNumber && isReturning() && phase != Phase.LOST;
+    }
+
+    /**
      * The server has taken this generation back; {@code left} stays.
      *
      * @return false when the lease was lost meanwhile, or recalled under another generation
      */
     public boolean onReturned(long returned, LeaseMode left, long leftGeneration) {
-        if (!isClosing() || returned != generation) {
+        if (!isClosing() || phase == Phase.LOST || returned != generation) {
             return false;
         }
         Invariant.check(users == 0, "a lease was returned with %d users", users);
@@ -288,14 +304,30 @@ public final class LeaseHolder {
 
     /**
      * The lease is lost, alone or with the session. Current users go on with the data that they
-     * have.
+     * have. A closing lease stays closed until {@link #endLostReturn}, because its return would
+     * empty the caches of the next lease. Any other lease can be granted again at once, because the
+     * invalidation of the kernel's pages may wait for I/O that needs the next lease.
      */
     public void onLost() {
-        phase = Phase.HELD;
+        phase = isClosing() ? Phase.LOST : Phase.HELD;
         mode = LeaseMode.NONE;
         keep = LeaseMode.NONE;
         grantPending = false;
         generation = 0;
+    }
+
+    /**
+     * The driver has stopped working on this return. If the lease was lost while it was closing,
+     * grants are accepted again.
+     *
+     * @return whether the driver must start another return, for a recall that came after the loss
+     */
+    public boolean endLostReturn(long number) {
+        if (phase != Phase.LOST || number != returnNumber) {
+            return false;
+        }
+        phase = Phase.HELD;
+        return generation != 0 && onRecall(generation, LeaseMode.NONE);
     }
 
     /**

@@ -67,6 +67,7 @@ class LeaseHolderTest {
         holder.onReturnSent(LeaseMode.NONE);
         assertEquals(LeaseMode.NONE, holder.toReclaim());
         holder.onLost();
+        assertFalse(holder.endLostReturn(holder.returnNumber()));
         assertTrue(holder.onGrant(LeaseMode.WRITE, 4));
         assertEquals(LeaseMode.WRITE, holder.toReclaim());
     }

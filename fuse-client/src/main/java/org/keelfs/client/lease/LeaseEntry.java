@@ -48,6 +48,9 @@ final class LeaseEntry implements AutoCloseable {
     final LeaseHolder holder = new LeaseHolder();
     boolean acquiring;
 
+    /** The latest {@link LeaseHolder#returnNumber} that a task has claimed. */
+    private long claimedReturn;
+
     /** Removed from the table. A thread that still has this entry must look the inode up again. */
     boolean forgotten;
 
@@ -197,15 +200,40 @@ final class LeaseEntry implements AutoCloseable {
     }
 
     /**
+     * Makes the calling task the only one that runs the current return. A task can start so late
+     * that its lease is lost, and the next lease is recalled with a task of its own.
+     *
+     * @return the {@link LeaseHolder#returnNumber}, or 0 when the task has nothing to do
+     */
+    long claimReturn() {
+        try (LeaseEntry _ = lock()) {
+            long number = holder.returnNumber();
+            if (number == claimedReturn || !holder.isReturnPending(number)) {
+                return 0;
+            }
+            claimedReturn = number;
+            return number;
+        }
+    }
+
+    /** {@link LeaseHolder#endLostReturn}. */
+    boolean endLostReturn(long number) {
+        try (LeaseEntry _ = lock()) {
+            changed.signalAll();
+            return holder.endLostReturn(number);
+        }
+    }
+
+    /**
      * Waits for the end of all calls that use a recalled lease. I/O of the kernel goes on. Returns
      * false when the lease was lost meanwhile.
      */
-    boolean awaitEndOfCalls() {
+    boolean awaitEndOfCalls(long number) {
         try (LeaseEntry _ = lock()) {
-            while (!holder.isWithoutCalls()) {
+            while (!holder.isWithoutCalls() && holder.isReturnPending(number)) {
                 changed.awaitUninterruptibly();
             }
-            return holder.isReturning();
+            return holder.isReturnPending(number);
         }
     }
 
@@ -260,17 +288,17 @@ final class LeaseEntry implements AutoCloseable {
      * Accepts no new use, and waits for the last user. Returns false when the lease was lost
      * meanwhile.
      */
-    boolean closeAndAwaitUsers() {
+    boolean closeAndAwaitUsers(long number) {
         try (LeaseEntry _ = lock()) {
-            if (!holder.isReturning()) {
+            if (!holder.isReturnPending(number)) {
                 return false;
             }
             holder.beginClosing();
             publish();
-            while (!holder.isIdle()) {
+            while (!holder.isIdle() && holder.isReturnPending(number)) {
                 changed.awaitUninterruptibly();
             }
-            return holder.isReturning();
+            return holder.isReturnPending(number);
         }
     }
 
@@ -284,13 +312,13 @@ final class LeaseEntry implements AutoCloseable {
      * Pauses before the next attempt to return the lease. Returns false when the lease was lost, or
      * the mount ends.
      */
-    boolean awaitNextReturn() {
+    boolean awaitNextReturn(long number) {
         try (LeaseEntry _ = lock()) {
             long leftNs = RETURN_AGAIN_NS;
-            while (leftNs > 0 && holder.isReturning()) {
+            while (leftNs > 0 && holder.isReturnPending(number)) {
                 leftNs = changed.awaitNanos(leftNs);
             }
-            return holder.isReturning();
+            return holder.isReturnPending(number);
         } catch (InterruptedException e) {
             return false;
         }

@@ -134,15 +134,28 @@ public final class LeaseReturns {
      * @param recalled see {@link ReturnQueue#send}
      */
     private void giveBack(InodeId inode, LeaseEntry entry, CountDownLatch recalled) {
+        long number = entry.claimReturn();
+        if (number == 0) {
+            return;
+        }
+        try {
+            runReturn(inode, entry, number, recalled);
+        } finally {
+            if (entry.endLostReturn(number)) {
+                session.execute(() -> giveBack(inode, entry));
+            }
+        }
+    }
+
+    /** Ends after the current step when the lease is lost. */
+    private void runReturn(InodeId inode, LeaseEntry entry, long number, CountDownLatch recalled) {
         LeaseMode held = entry.holder.mode();
-        long sessionId = session.id();
-        int breaks = entry.breaks.get();
         entry.awaitEndOfTimeSlice(slices.earned(inode, entry.holder.keep(), System.nanoTime()));
         if (held != LeaseMode.NONE && !target.mayBeDirectory(inode)) {
             slices.onReturning(inode, System.nanoTime());
         }
         // A call may be opening the file for writing. READ must not stay in that case.
-        if (!entry.awaitEndOfCalls()) {
+        if (!entry.awaitEndOfCalls(number)) {
             return;
         }
         LeaseMode keep = target.modeToKeep(inode, entry.holder.keep());
@@ -150,7 +163,7 @@ public final class LeaseReturns {
             KernelInvalidation.run(kernel, target, inode, entry, keep);
         }
         // A later lease may be recalled by now, and has a task of its own.
-        if (entry.breaks.get() != breaks || !entry.closeAndAwaitUsers()) {
+        if (!entry.closeAndAwaitUsers(number)) {
             return;
         }
         // Repeat this until the server answers: only the server ends a session.
@@ -161,11 +174,11 @@ public final class LeaseReturns {
                 request = prepared(inode, held, keep, entry.generation(), level);
                 level = Level.DEBUG;
             }
-            if (request != null && trySendReturn(inode, entry, request, recalled)) {
+            if (request != null && trySendReturn(inode, entry, number, request, recalled)) {
                 maybeForget(inode, entry);
                 return;
             }
-        } while (!ending && entry.awaitNextReturn() && session.id() == sessionId);
+        } while (!ending && entry.awaitNextReturn(number));
     }
 
     /**
@@ -196,12 +209,17 @@ public final class LeaseReturns {
     private boolean trySendReturn(
             InodeId inode,
             LeaseEntry entry,
+            long number,
             ReturnLeaseRequest.Builder request,
             CountDownLatch recalled) {
         try (LeaseEntry _ = entry.lock()) {
+            if (!entry.holder.isReturnPending(number)) {
+                return false;
+            }
             entry.holder.onReturnSent(WireModes.fromWire(request.getKeep()));
+            request.setGeneration(entry.holder.generation());
         }
-        ReturnLeaseRequest sent = request.setGeneration(entry.generation()).build();
+        ReturnLeaseRequest sent = request.build();
         var taken = new AtomicBoolean();
         try {
             LeaseGrant left =

@@ -2,7 +2,9 @@ package org.keelfs.client.lease;
 
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTimeout;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.protobuf.MessageLite;
 import java.time.Duration;
@@ -11,10 +13,13 @@ import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.meta.QuietListener;
@@ -30,7 +35,7 @@ import org.keelfs.wire.proto.MetadataProto;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseReply;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseRequest;
 
-/** A lease that goes back while the server does not answer. */
+/** A lease that goes back while the server does not answer, or that is lost meanwhile. */
 @Timeout(60)
 class LeaseReturnsTest {
     private static final long TIMEOUT_MS = 100;
@@ -48,6 +53,7 @@ class LeaseReturnsTest {
 
     private static final class Silent implements RpcCaller {
         private final Queue<Boolean> toldDoubts = new ConcurrentLinkedQueue<>();
+        private final Queue<Long> returnedGenerations = new ConcurrentLinkedQueue<>();
         private volatile boolean answers;
 
         @Override
@@ -58,6 +64,7 @@ class LeaseReturnsTest {
             }
             if (body instanceof ReturnLeaseRequest request) {
                 toldDoubts.add(request.getInDoubt());
+                returnedGenerations.add(request.getGeneration());
             }
             return answers
                     ? Replies.of(ReturnLeaseReply.getDefaultInstance())
@@ -75,6 +82,130 @@ class LeaseReturnsTest {
             request.setInDoubt(inDoubt);
             inDoubt = false;
         }
+    }
+
+    /** Stops the first return task that reaches it, until the test resumes the task. */
+    private static final class Pause {
+        private final Semaphore first = new Semaphore(1);
+        private final CompletableFuture<Boolean> resumed = new CompletableFuture<>();
+
+        void reach() {
+            if (first.tryAcquire()) {
+                var _ = resumed.completeOnTimeout(true, 20, TimeUnit.SECONDS).join();
+            }
+        }
+
+        void awaitReached() {
+            await().until(() -> first.availablePermits() == 0);
+        }
+
+        void resume() {
+            resumed.complete(true);
+        }
+    }
+
+    private void grant(MetadataProto.LeaseMode mode, long generation) {
+        leases.onGrant(Replies.grant(FILE, mode, generation), () -> {});
+    }
+
+    /** Recalls generation 1, and loses the lease while its task is paused in the flush. */
+    private Pause loseDuringFlush(Runnable restOfFlush) {
+        var flush = new Pause();
+        var target =
+                new NothingKept() {
+                    @Override
+                    public void beforeReturn(
+                            InodeId inode,
+                            LeaseMode held,
+                            LeaseMode keep,
+                            ReturnLeaseRequest.Builder request) {
+                        flush.reach();
+                        restOfFlush.run();
+                    }
+                };
+        server.answers = true;
+        session.open();
+        grant(MetadataProto.LeaseMode.WRITE, 1);
+        new LeaseReturns(session, leases, KernelCache.NONE, target)
+                .onRecalls(Replies.recall(FILE, 1));
+        flush.awaitReached();
+        var _ = leases.onSessionLost();
+        return flush;
+    }
+
+    @Test
+    void theNextLeaseBeginsOnlyAfterTheFlushOfALostOne() {
+        Pause flush = loseDuringFlush(() -> {});
+        grant(MetadataProto.LeaseMode.WRITE, 2);
+        boolean heldDuringFlush = leases.holds(FILE, LeaseMode.READ);
+        flush.resume();
+        mount.threads.close();
+        assertEquals(List.of(), List.copyOf(server.returnedGenerations));
+        assertFalse(heldDuringFlush, "the task would empty the caches of this lease");
+        grant(MetadataProto.LeaseMode.WRITE, 2);
+        assertTrue(leases.covers(FILE, LeaseMode.WRITE));
+    }
+
+    @Test
+    void theFailedFlushOfALostLeaseIsNotRepeated() {
+        loseDuringFlush(
+                        () -> {
+                            throw new FsException(Errno.EIO, "no layout without a lease");
+                        })
+                .resume();
+        mount.threads.close();
+        grant(MetadataProto.LeaseMode.WRITE, 2);
+        assertTrue(leases.covers(FILE, LeaseMode.WRITE));
+    }
+
+    /** A lookup can bring a grant that the mount ignores. The server still waits for its return. */
+    @Test
+    void aRecallDuringTheFlushOfALostLeaseIsAnswered() {
+        Pause flush = loseDuringFlush(() -> {});
+        grant(MetadataProto.LeaseMode.READ, 2);
+        returns.onRecalls(Replies.recall(FILE, 2));
+        flush.resume();
+        await().until(() -> leases.entries.get(FILE) == null);
+        assertEquals(List.of(2L), List.copyOf(server.returnedGenerations));
+    }
+
+    /**
+     * Before it closes the lease, a task may wait for kernel I/O that needs the next lease. So that
+     * lease begins at once, and the old task, which has no flush to do for READ, must not return
+     * it.
+     */
+    @Test
+    void aTaskThatLosesItsLeaseBeforeTheFlushLeavesTheNextReturnAlone() {
+        var oldTask = new Pause();
+        var nextTask = new Pause();
+        var oldThread = new CompletableFuture<Thread>();
+        var target =
+                new NothingKept() {
+                    @Override
+                    public boolean mayFillPages(InodeId inode) {
+                        (oldThread.complete(Thread.currentThread()) ? oldTask : nextTask).reach();
+                        return false;
+                    }
+                };
+        var paused = new LeaseReturns(session, leases, KernelCache.NONE, target);
+        server.answers = true;
+        session.open();
+        grant(MetadataProto.LeaseMode.READ, 1);
+        paused.onRecalls(Replies.recall(FILE, 1));
+        oldTask.awaitReached();
+        var _ = leases.onSessionLost();
+        grant(MetadataProto.LeaseMode.WRITE, 2);
+        assertTrue(leases.covers(FILE, LeaseMode.WRITE));
+        paused.onRecalls(Replies.recall(FILE, 2));
+        nextTask.awaitReached();
+
+        oldTask.resume();
+        await().until(() -> !oldThread.join().isAlive());
+        List<Long> returnedByOldTask = List.copyOf(server.returnedGenerations);
+        nextTask.resume();
+        mount.threads.close();
+        assertEquals(List.of(), returnedByOldTask);
+        assertEquals(List.of(2L), List.copyOf(server.returnedGenerations));
     }
 
     /** Otherwise the next writer's seal would trust a digest that nobody can vouch for (R4). */

@@ -58,6 +58,8 @@ class SimLeaseCache {
 
         void lose() {
             holder.onLost();
+            // A simulated return empties its caches before it waits, so it can end at once.
+            boolean _ = holder.endLostReturn(holder.returnNumber());
             names = null;
             size = 0;
             sizeAtServer = 0;
