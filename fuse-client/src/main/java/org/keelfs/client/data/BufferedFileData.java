@@ -311,7 +311,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
             return;
         }
         FsException failure = flusher.flush(file, deadline());
-        if (failure != null) {
+        if (failure != null && !file.deleted) {
             throw failure;
         }
     }
@@ -515,6 +515,14 @@ public final class BufferedFileData implements FileData, AutoCloseable {
         }
         io.forget(inode);
         return true;
+    }
+
+    @Override
+    public void markDeleted(InodeId inode) {
+        FilePages file = files.get(inode);
+        if (file != null) {
+            file.deleted = true;
+        }
     }
 
     @Override

@@ -41,7 +41,7 @@ public interface FileData {
 
     /**
      * Makes everything written before this call durable at a majority. Throws the failure of a
-     * write-back whose data is still in doubt or lost.
+     * write-back whose data is still in doubt or lost, unless {@link #markDeleted} was called.
      */
     void flush(InodeId inode);
 
@@ -197,6 +197,12 @@ public interface FileData {
      *     bytes; 0: never
      */
     void resume(InodeId inode, long version, long certainSince);
+
+    /**
+     * The file no longer exists. Call this before {@link #abandon}, so that a flush in progress
+     * does not report the dropped bytes as lost. Never waits.
+     */
+    void markDeleted(InodeId inode);
 
     /**
      * The lease is lost. Forgets all sectors, layouts and epochs of the inode. Returns whether some

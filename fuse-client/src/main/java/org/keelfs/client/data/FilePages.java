@@ -58,6 +58,9 @@ final class FilePages {
     /** The pages are dropped. A thread that finds this flag set looks the inode up again. */
     volatile boolean gone;
 
+    /** The file itself no longer exists, so bytes that were not stored are no loss. */
+    volatile boolean deleted;
+
     /** Null while something may be unflushed. */
     @Nullable Settled settled;
 

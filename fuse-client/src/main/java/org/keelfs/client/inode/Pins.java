@@ -54,6 +54,7 @@ public record Pins(
 
     /** The inode does not exist any more. Drops its bytes, its state and its lease. */
     public void forgetGone(InodeId inode) {
+        data.markDeleted(inode);
         try (FileState state = states.locked(inode)) {
             state.handles.markGone();
             state.disown();

@@ -96,6 +96,9 @@ public final class WriteBacks {
     public boolean markIfGone(InodeId inode, @Nullable Errno refusal) {
         FileState state = states.ifPresent(inode);
         boolean gone = refusal == Errno.ESTALE && (state == null || !state.handles.isOpen());
+        if (gone) {
+            data.markDeleted(inode);
+        }
         if (gone && state != null) {
             state.handles.markGone();
         }
@@ -107,8 +110,8 @@ public final class WriteBacks {
      * have removed such a file, and kept it for a moment when the last handle here was closed
      * ({@link UnlinkGrace}).
      */
-    public boolean dropIfGone(InodeId inode) {
-        if (!markIfGone(inode, data.failure(inode))) {
+    private boolean dropIfGone(InodeId inode, @Nullable Errno refusal) {
+        if (!markIfGone(inode, refusal)) {
             return false;
         }
         unsent.remove(inode);
@@ -121,7 +124,7 @@ public final class WriteBacks {
      * second.
      */
     public void sendSettled() {
-        unsent.forEach(this::dropIfGone);
+        unsent.forEach(inode -> dropIfGone(inode, data.failure(inode)));
         sendStored();
         if (calls.incrementAndGet() % ACCESS_CALLS == 0) {
             unsent.addAll(accessed);
@@ -257,16 +260,37 @@ public final class WriteBacks {
                         0));
     }
 
-    /** Sends the changes of one file, and waits for the answer. */
+    /** Stores the bytes of a file, and waits. Succeeds if the file is closed and gone. */
+    public void store(InodeId inode) {
+        unlessGone(inode, () -> data.flush(inode));
+    }
+
+    /** Sends the changes of a file, and waits. Succeeds if the file is closed and gone. */
     public void send(InodeId inode) {
-        try (FileState state = states.locked(inode)) {
-            sendLocked(state);
+        unlessGone(
+                inode,
+                () -> {
+                    try (FileState state = states.locked(inode)) {
+                        sendLocked(state);
+                    }
+                });
+    }
+
+    /** The server may have deleted a file before this mount learns of it. */
+    private void unlessGone(InodeId inode, Runnable step) {
+        try {
+            step.run();
+        } catch (FsException e) {
+            if (!dropIfGone(inode, e.errno())) {
+                throw e;
+            }
         }
     }
 
     /**
-     * The same for a locked state. Stores the bytes first if the size covers dirty ones. The caller
-     * flushes before it takes the lock, so that writers seldom wait for this.
+     * Sends the changes of a locked file, and waits. Stores the bytes first if the size covers
+     * dirty ones. The caller flushes before it takes the lock, so that writers seldom wait for
+     * this.
      */
     public void sendLocked(FileState state) {
         if (state.hasUnsentSizeAbove(data.storedSize(state.inode))) {

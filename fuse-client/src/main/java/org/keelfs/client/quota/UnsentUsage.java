@@ -42,7 +42,7 @@ public record UnsentUsage(
                             .map(state -> state.inode)
                             .toList();
             var _ = data.flushTogether(changed);
-            changed.forEach(inode -> unlessRefused(inode, () -> data.flush(inode)));
+            changed.forEach(inode -> unlessRefused(inode, () -> writeBacks.store(inode)));
             writeBacks.sendFlushed(changed);
             for (InodeId inode : changed) {
                 if (states.ifPresent(inode) instanceof FileState state && state.hasUnsentChange()) {

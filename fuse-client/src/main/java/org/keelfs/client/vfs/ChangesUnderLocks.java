@@ -55,7 +55,7 @@ record ChangesUnderLocks(VfsParts parts, WriteBacks writeBacks, Jobs jobs, LostC
                     .forEach(some -> parts.data().flushTogether(some).join());
         }
         for (InodeId file : files) {
-            parts.data().flush(file);
+            writeBacks.store(file);
             writeBacks.send(file);
         }
         parts.writer().drain();

@@ -110,7 +110,7 @@ final class CloseWriteBack {
         inodes.forEach(due::remove);
         parts.writer().awaitTruncations(inodes);
         var _ = parts.data().flushTogether(inodes).join();
-        inodes.forEach(parts.data()::flush);
+        inodes.forEach(writeBacks::store);
         writeBacks.sendFlushed(inodes);
         parts.writer().drain();
     }

@@ -71,7 +71,7 @@ public final class FinalFlush {
     private void flush(List<InodeId> dirty, Collection<InodeId> owned) {
         List<FsException> failures = new ArrayList<>();
         for (InodeId inode : dirty) {
-            flush(inode, () -> store(inode), failures);
+            flush(inode, () -> writeBacks.store(inode), failures);
         }
         writeBacks.sendFlushed(owned);
         for (InodeId inode : owned) {
@@ -123,16 +123,6 @@ public final class FinalFlush {
                             .join();
         }
         flush(dirty, changed);
-    }
-
-    private void store(InodeId inode) {
-        try {
-            data.flush(inode);
-        } catch (FsException e) {
-            if (!writeBacks.dropIfGone(inode)) {
-                throw e;
-            }
-        }
     }
 
     private static void flush(InodeId inode, Runnable step, List<FsException> failures) {

@@ -10,7 +10,7 @@ import org.keelfs.crypto.MasterKey;
 import org.keelfs.crypto.VolumeKeys;
 
 /** Mounts of one volume on a {@link MemoryCluster}, which ends with them. */
-final class TestMounts implements AutoCloseable {
+public final class TestMounts implements AutoCloseable {
     private static final int MIB = 1 << 20;
 
     private final MemoryCluster cluster;
@@ -18,12 +18,12 @@ final class TestMounts implements AutoCloseable {
     private final List<BufferedFileData> mounts = new ArrayList<>();
     private final List<ChunkIo> clients = new ArrayList<>();
 
-    TestMounts(MemoryCluster cluster) {
+    public TestMounts(MemoryCluster cluster) {
         this.cluster = cluster;
     }
 
     /** A mount with a buffer of 4 MiB, and a cache of the same size. */
-    BufferedFileData mount(long dirtyAgeMs, long timeoutMs) {
+    public BufferedFileData mount(long dirtyAgeMs, long timeoutMs) {
         int chunkBytes = MemoryCluster.CHUNK_BYTES;
         return mount(
                 new QuorumConfig(chunkBytes / 4096, 400, 200, timeoutMs),
