@@ -333,6 +333,19 @@ final class NodeHealthTest {
     }
 
     @Test
+    void aRestartedServerReportsFreeSpaceOnlyWhenItsNodesAreBack() throws IOException {
+        server.registerNodes(3);
+        long before = freeBytes();
+        server.restart();
+        mount.reconnect();
+        mount.renew(true);
+        assertEquals(0, mount.create(mount.root, "f").getErrno());
+        assertEquals(RpcStatus.BUSY, MetadataServerTest.statusOf(this::freeBytes));
+        server.registerNodes(3);
+        assertEquals(before, freeBytes());
+    }
+
+    @Test
     void tooFewNodesAreNotHealthy() throws IOException {
         add(8, 8);
         await(5, hasProblem("no new file can be written in volume main"));

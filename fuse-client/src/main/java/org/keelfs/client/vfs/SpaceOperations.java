@@ -43,6 +43,7 @@ final class SpaceOperations {
     private final InodeReader reader;
     private final FileOperations files;
     private final WriteBacks writeBacks;
+    private final FreeSpace freeSpace;
     private volatile long statfsAtNs;
     private volatile StatfsReply statfs = StatfsReply.getDefaultInstance();
 
@@ -52,7 +53,8 @@ final class SpaceOperations {
             NamespaceClient namespace,
             KernelCache kernel,
             FileOperations files,
-            WriteBacks writeBacks) {
+            WriteBacks writeBacks,
+            FreeSpace freeSpace) {
         this.data = parts.data();
         this.states = parts.states();
         this.quotas = parts.quotas();
@@ -62,6 +64,7 @@ final class SpaceOperations {
         this.reader = parts.reader();
         this.files = files;
         this.writeBacks = writeBacks;
+        this.freeSpace = freeSpace;
     }
 
     FileSystemStatistics statfs(Call call) {
@@ -91,7 +94,7 @@ final class SpaceOperations {
                 files.beforeWrite(call, state, handle);
                 OwnedFile file = state.owned();
                 long end = offset + length;
-                fallocateLocked(inode, file, zeroes, keepSize, offset, end);
+                fallocateLocked(call, inode, file, zeroes, keepSize, offset, end);
                 files.checkStillOwned(state, file);
                 file.onWrite(keepSize ? 0 : end, clock.wallNs(), call.mustKillSuidGid());
                 room.use();
@@ -123,6 +126,7 @@ final class SpaceOperations {
     }
 
     private void fallocateLocked(
+            Call call,
             InodeId inode,
             OwnedFile file,
             boolean zeroes,
@@ -137,14 +141,14 @@ final class SpaceOperations {
             if (file.trimBound() > size) {
                 files.trimBehind(inode, file);
             }
-            checkFree(end - size);
+            checkFree(call, end - size);
         } else if (!zeroes) {
-            checkFree(end - offset);
+            checkFree(call, end - offset);
         }
     }
 
-    private void checkFree(long bytes) {
-        if (namespace.statfs().getFreeBytes() < bytes) {
+    private void checkFree(Call call, long bytes) {
+        if (freeSpace.lacks(call, bytes)) {
             throw new FsException(Errno.ENOSPC);
         }
     }

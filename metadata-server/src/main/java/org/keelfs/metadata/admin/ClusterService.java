@@ -270,6 +270,11 @@ public final class ClusterService {
 
     /** Space for a user of the volume: bytes of files, of which free ones can really be placed. */
     public void statfs(RpcRequest rpc, int volume) {
+        if (nodes.awaitsRegistrations(clock.nanoTime())) {
+            // An answer would show a full or much smaller cluster. The mount asks again.
+            rpc.fail(RpcStatus.BUSY, "storage nodes have yet to report their space");
+            return;
+        }
         VolumeRow row = log.read(tables -> tables.volume(volume));
         int replicas = row == null ? 1 : row.replicas();
         long free = nodes.placeableBytes(replicas, clock.nanoTime());
