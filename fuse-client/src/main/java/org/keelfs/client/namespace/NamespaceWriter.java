@@ -318,24 +318,45 @@ public final class NamespaceWriter {
     }
 
     /**
-     * The same for commands that change which chunks a file has. Waits until the server has
-     * answered, because a caller that does not know the outcome could write to chunks that are
-     * gone. Neither an interrupt nor the time limit ends the wait, unless the server refuses every
-     * attempt, for instance because it cannot fence a chunk.
+     * Submits commands whose outcome the caller must learn. Otherwise it could write to chunks that
+     * a truncation has dropped, or leave a new file pinned. So this waits until the server has
+     * answered. Neither an interrupt nor the time limit ends the wait, unless the server refuses
+     * every attempt, for instance because it cannot fence a chunk.
      *
      * @param early answers the program, while this thread waits on: EINTR at an interrupt, EIO at
      *     the time limit
      */
     public List<CommandOutcome> submitToTheEnd(
             Job job, List<IssuedCommand> commands, Consumer<Errno> early) {
+        return submitToTheEnd(job, commands, early, _ -> {});
+    }
+
+    /**
+     * Submits commands to the end, and takes the leases in their reply.
+     *
+     * @param onArrival as for {@link MetadataSession#call}. Skipped while leases are out of time,
+     *     because a grant that has waited through a pause may be broken by now
+     */
+    public List<CommandOutcome> submitToTheEnd(
+            Job job,
+            List<IssuedCommand> commands,
+            Consumer<Errno> early,
+            Consumer<SubmitReply> onArrival) {
         var batch = new DirectBatch(job, commands, leases);
+        Consumer<SubmitReply> learn =
+                reply -> {
+                    if (session.leasesLeftNs() > 0) {
+                        onArrival.accept(reply);
+                    }
+                };
         drain();
+        session.requireAdmitted();
         long in = session.id();
         var answer = new CompletableFuture<@Nullable List<CommandResult>>();
         session.execute(
                 () -> {
                     try {
-                        answer.complete(session.submitUntilAnswered(in, batch, _ -> {}, timeoutMs));
+                        answer.complete(session.submitUntilAnswered(in, batch, learn, timeoutMs));
                     } catch (RuntimeException e) {
                         answer.completeExceptionally(e);
                     }

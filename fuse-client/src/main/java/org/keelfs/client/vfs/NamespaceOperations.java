@@ -426,6 +426,11 @@ final class NamespaceOperations {
                 found, () -> reader.xattrs(call, found.inode()).get(ACCESS_ACL), caller, mask);
     }
 
+    /**
+     * The server pins the new file, and only its reply names the inode. So the call goes on after
+     * its program is killed or has timed out. The adapter then closes the handle, which ends the
+     * pin.
+     */
     Created createUnnamed(Call call, InodeId parent, int mode, int flags) {
         call.beforeWait();
         int fileMode = FileType.REGULAR.modeBits() | (mode & 0xFFF);
@@ -443,9 +448,10 @@ final class NamespaceOperations {
         try (Reservation room = quotas.newInode(call, parent);
                 var use = new AwaitedUse()) {
             Attributes attributes =
-                    writer.submit(
+                    writer.submitToTheEnd(
                                     call.job(),
                                     List.of(writer.issue(call.caller(), create)),
+                                    Call::answerEarly,
                                     reply ->
                                             learnCreated(
                                                     reply.getResults(0), parent, null, null, use))

@@ -17,6 +17,7 @@ import org.keelfs.client.inode.InodeReader;
 import org.keelfs.client.inode.OpenHandles;
 import org.keelfs.client.inode.OwnedFile;
 import org.keelfs.client.inode.Pins;
+import org.keelfs.client.inode.UnlinkGrace;
 import org.keelfs.client.kernel.LatestLookups;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.lease.LeaseUse;
@@ -36,6 +37,7 @@ final class OpenOperations {
     private final AttributeOperations attributeOperations;
     private final AccessTimes accessTimes;
     private final Pins pins;
+    private final UnlinkGrace kept;
     private final DirectoryPrefetcher ahead;
     private final LatestLookups latestLookups;
     private final KernelCache kernel;
@@ -43,6 +45,7 @@ final class OpenOperations {
     OpenOperations(
             VfsParts parts,
             Handles handles,
+            UnlinkGrace kept,
             AttributeOperations attributeOperations,
             AccessTimes accessTimes,
             DirectoryPrefetcher ahead,
@@ -58,6 +61,7 @@ final class OpenOperations {
         this.attributeOperations = attributeOperations;
         this.accessTimes = accessTimes;
         this.pins = parts.pins();
+        this.kept = kept;
         this.ahead = ahead;
         this.latestLookups = latestLookups;
     }
@@ -130,7 +134,11 @@ final class OpenOperations {
         latestLookups.onOpen(call, state.inode, unnamed);
         if (unnamed) {
             // Another mount has just replaced the file, and keeps it only for a moment.
-            pins.pin(state);
+            try {
+                pins.pin(state);
+            } finally {
+                kept.onPinSent(state.inode); // The server may have applied an unanswered pin.
+            }
         }
         Opened opened = addHandle(call, state, flags, leases.isContended(state.inode));
         boolean reads = (flags & OpenFlags.ACCESS_MASK) != OpenFlags.WRITE_ONLY;

@@ -76,7 +76,7 @@ public final class Vfs implements FileSystem {
 
     private final Handles handles = new Handles();
     private final KernelNames kernelNames;
-    private final LatestLookups latestLookups = new LatestLookups();
+    private final LatestLookups lookups = new LatestLookups();
     private final MovedFiles moved;
     private final KernelCache kernel;
     private final InodeId root;
@@ -131,7 +131,7 @@ public final class Vfs implements FileSystem {
         this.kernel = new RootedKernelCache(kernelCache, root);
         var meta = new NamespaceClient(session, writer::drain, writer::awaitDecided);
         this.kernelNames = kernelNames(session, leases, cache, kernel);
-        this.moved = new MovedFiles(latestLookups, kernel);
+        this.moved = new MovedFiles(lookups, kernel);
         this.states = new FileStates(leases.deadlines());
         this.leases = leases;
         this.writer = writer;
@@ -164,7 +164,7 @@ public final class Vfs implements FileSystem {
                         leases, cache, data, states, reader, directories, session::execute);
         this.opens =
                 new OpenOperations(
-                        parts, handles, attributes, accessTimes, ahead, latestLookups, kernel);
+                        parts, handles, kept, attributes, accessTimes, ahead, lookups, kernel);
         var atClose = new CloseWriteBack(parts, sizes, session::execute, options.syncClose());
         this.closes = new CloseOperations(parts, handles, kept, freeSpace, atClose);
         this.files = new FileOperations(parts, clock, handles, kernel, sizes, locks, freeSpace);
@@ -334,10 +334,10 @@ public final class Vfs implements FileSystem {
     public Entry lookup(Call call, InodeId parent, Name name) {
         try {
             Entry found = names.lookup(call, in(parent), name);
-            latestLookups.onFound(call, found.attributes().inode());
+            lookups.onFound(call, found.attributes().inode());
             return out(found);
         } catch (FsException e) {
-            latestLookups.onFailed(call);
+            lookups.onFailed(call);
             throw e;
         }
     }
@@ -417,7 +417,7 @@ public final class Vfs implements FileSystem {
         delegation.beforeLook(call, in(inode));
         ahead.beforeAttributes(call, in(inode));
         Attributes now = attributes.get(call, in(inode));
-        latestLookups.onAttributes(call, in(inode), opens.isUnnamed(now));
+        lookups.onAttributes(call, in(inode), opens.isUnnamed(now));
         return answer(now);
     }
 

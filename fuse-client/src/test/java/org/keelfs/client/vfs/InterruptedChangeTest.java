@@ -2,6 +2,8 @@ package org.keelfs.client.vfs;
 
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -25,9 +27,12 @@ import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.meta.Replies;
 import org.keelfs.client.namespace.OneMountServer;
 import org.keelfs.lease.LeaseMode;
+import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.PinCommand;
+import org.keelfs.namespace.UnlinkCommand;
 import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
@@ -200,6 +205,57 @@ class InterruptedChangeTest {
         await().atMost(30, TimeUnit.SECONDS).until(() -> closesDue(() -> pausing.hasFailed));
         pausing.fails = false;
         await().atMost(25, TimeUnit.SECONDS).until(() -> closesDue(() -> !server.knows(file)));
+    }
+
+    @Test
+    void aKilledOpenOfATemporaryFileLeavesNoInode() throws InterruptedException {
+        var answer = new CompletableFuture<Errno>();
+        Runnable open =
+                () -> {
+                    try {
+                        Created made =
+                                vfs.createUnnamed(CALL, InodeId.ROOT, 0600, OpenFlags.READ_WRITE);
+                        // The adapter closes a handle that the kernel does not take.
+                        InodeId file = made.entry().attributes().inode();
+                        vfs.release(CALL, file, made.opened().handle(), 0, false);
+                    } catch (FsException e) {
+                        answer.complete(e.errno());
+                    }
+                };
+        pausing.pauses = true;
+        Thread program =
+                Thread.ofVirtual()
+                        .start(
+                                () ->
+                                        ScopedValue.where(Call.EARLY_ANSWER, answer::complete)
+                                                .run(open));
+        await().until(() -> pausing.hasLost);
+        program.interrupt();
+        assertEquals(Errno.EINTR, answer.join());
+
+        pausing.pauses = false;
+        pausing.late.run();
+        program.join();
+        var last = server.applied().getLast().command();
+        assertFalse(server.knows(assertInstanceOf(PinCommand.class, last).inode()));
+    }
+
+    /** Another mount has just removed the file, so open(2) has to pin it. */
+    @Test
+    void aKilledOpenOfARemovedFileLeavesNoPin() throws InterruptedException {
+        Created made = vfs.create(CALL, InodeId.ROOT, NAME, 0644, OpenFlags.EXCLUSIVE);
+        InodeId file = made.entry().attributes().inode();
+        vfs.release(CALL, file, made.opened().handle(), 0, false);
+        server.apply(new IssuedCommand(Caller.ROOT, 5, new PinCommand(file, true)));
+        server.apply(
+                new IssuedCommand(Caller.ROOT, 5, new UnlinkCommand(InodeId.ROOT, NAME, false)));
+        var touch = new AttributeChange(null, null, null, null, null, 1L, null, 0, false);
+        assertEquals(0, vfs.setAttributes(CALL, file, touch).attributes().linkCount());
+        kill(() -> vfs.open(new Call(Caller.ROOT, 0, 0, true), file, OpenFlags.READ_ONLY));
+
+        pausing.late.run();
+        vfs.sendSettled();
+        assertFalse(server.knows(file));
     }
 
     private boolean closesDue(BooleanSupplier until) {
