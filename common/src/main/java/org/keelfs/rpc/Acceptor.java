@@ -56,6 +56,7 @@ final class Acceptor {
             var _ = channel.close();
         }
         return new Handshake(
+                transport,
                 transport.config().connectTimeoutMs(),
                 identity -> admit(channel, identity),
                 (stream, identity) -> new Link(transport, stream, identity, authority, handler),

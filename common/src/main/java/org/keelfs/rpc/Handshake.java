@@ -6,7 +6,6 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.handler.codec.quic.QuicChannel;
 import io.netty.handler.codec.quic.QuicStreamChannel;
-import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import java.net.SocketAddress;
 import java.security.cert.CertificateException;
@@ -16,7 +15,6 @@ import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
 import java.util.function.Function;
-import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLPeerUnverifiedException;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.security.tls.PeerIdentity;
@@ -53,6 +51,7 @@ final class Handshake extends ChannelInboundHandlerAdapter {
         void onFailure(RpcStatus status, String reason);
     }
 
+    private final RpcTransport transport;
     private final long timeoutMs;
     private final Function<PeerIdentity, @Nullable String> refusal;
     private final BiFunction<Channel, PeerIdentity, Link> linkOf;
@@ -68,10 +67,12 @@ final class Handshake extends ChannelInboundHandlerAdapter {
      * @param linkOf makes the handler of the connection
      */
     Handshake(
+            RpcTransport transport,
             long timeoutMs,
             Function<PeerIdentity, @Nullable String> refusal,
             BiFunction<Channel, PeerIdentity, Link> linkOf,
             Outcome outcome) {
+        this.transport = transport;
         this.timeoutMs = timeoutMs;
         this.refusal = refusal;
         this.linkOf = linkOf;
@@ -120,8 +121,8 @@ final class Handshake extends ChannelInboundHandlerAdapter {
     /** A QUIC stream opens after the TLS handshake. */
     @Override
     public void channelActive(ChannelHandlerContext ctx) {
-        if (ctx.channel() instanceof QuicStreamChannel stream) {
-            onTlsHandshake(ctx, Objects.requireNonNull(stream.parent().sslEngine()));
+        if (ctx.channel() instanceof QuicStreamChannel) {
+            onTlsHandshake(ctx);
         }
         ctx.fireChannelActive();
     }
@@ -138,7 +139,7 @@ final class Handshake extends ChannelInboundHandlerAdapter {
     public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
         if (event instanceof SslHandshakeCompletionEvent handshake) {
             if (handshake.isSuccess()) {
-                onTlsHandshake(ctx, ctx.pipeline().get(SslHandler.class).engine());
+                onTlsHandshake(ctx);
             } else {
                 onBroken(handshake.cause());
             }
@@ -146,10 +147,10 @@ final class Handshake extends ChannelInboundHandlerAdapter {
         ctx.fireUserEventTriggered(event);
     }
 
-    private void onTlsHandshake(ChannelHandlerContext ctx, SSLEngine engine) {
+    private void onTlsHandshake(ChannelHandlerContext ctx) {
         String reason;
         try {
-            var certificate = (X509Certificate) engine.getSession().getPeerCertificates()[0];
+            X509Certificate certificate = transport.peerCertificate(ctx.channel());
             certificate.checkValidity(); // TLS does not check the certificate of a resumed session.
 
             identity = PeerIdentity.of(certificate);

@@ -225,6 +225,7 @@ final class PeerSlot {
         }
         var handshake =
                 new Handshake(
+                        transport,
                         config.connectTimeoutMs(),
                         this::refusal,
                         (stream, identity) -> linkOf(begun, stream, identity),

@@ -4,8 +4,8 @@ import io.netty.bootstrap.Bootstrap;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.buffer.PooledByteBufAllocator;
-import io.netty.channel.AdaptiveRecvByteBufAllocator;
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelFactory;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelInitializer;
@@ -17,23 +17,20 @@ import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.ServerChannel;
 import io.netty.channel.WriteBufferWaterMark;
 import io.netty.channel.epoll.Epoll;
-import io.netty.channel.epoll.EpollIoHandler;
-import io.netty.channel.epoll.EpollServerSocketChannel;
-import io.netty.channel.epoll.EpollSocketChannel;
-import io.netty.channel.nio.NioIoHandler;
-import io.netty.channel.socket.nio.NioServerSocketChannel;
-import io.netty.channel.socket.nio.NioSocketChannel;
 import io.netty.handler.codec.quic.Quic;
-import io.netty.handler.ssl.SslHandler;
+import io.netty.handler.codec.quic.QuicStreamChannel;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.security.cert.X509Certificate;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import javax.net.ssl.SSLPeerUnverifiedException;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.base.TransferProgress;
@@ -41,7 +38,6 @@ import org.keelfs.buffer.BufferPool;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.QuicContexts;
 import org.keelfs.security.tls.Role;
-import org.keelfs.security.tls.TlsContexts;
 import org.keelfs.security.tls.TlsIdentity;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -76,20 +72,6 @@ public final class RpcTransport implements AutoCloseable {
 
     private static final int PAGE_BYTES = 8 << 10;
 
-    /**
-     * Longest read from a socket. With Netty's 64 KiB, large writes cost a node a tenth more CPU
-     * time.
-     */
-    private static final int READ_BYTES_MAX = 256 << 10;
-
-    /**
-     * Reads from one socket in a row: 1 MiB, as by default. Then other connections have their turn.
-     */
-    private static final int READS_MAX = 4;
-
-    /** Bytes that are encrypted into one buffer: four TLS records. */
-    private static final int WRAP_BYTES = 64 << 10;
-
     private static final long CLOSE_TIMEOUT_MS = 5_000;
 
     private final RpcConfig config;
@@ -102,7 +84,7 @@ public final class RpcTransport implements AutoCloseable {
     private static final Map<Integer, ByteBufAllocator> POOLS = new ConcurrentHashMap<>();
 
     private final ProgressMark progress = new ProgressMark();
-    private volatile TlsContexts tls;
+    private volatile SecureSockets sockets;
     private volatile QuicContexts quicTls;
     private volatile long certificateUntilMs;
     private final ByteBufAllocator allocator;
@@ -146,15 +128,11 @@ public final class RpcTransport implements AutoCloseable {
             throw new RpcException(
                     RpcStatus.FAILED, "QUIC does not load on this host; use the transport tcp");
         }
-        this.tls = TlsContexts.of(identity);
+        this.sockets = SecureSockets.of(identity, config);
         this.quicTls = new QuicContexts(identity, this::isRevoked);
         this.certificateUntilMs = identity.certificate().getNotAfter().getTime();
         this.allocator = POOLS.computeIfAbsent(config.eventLoops(), RpcTransport::newPool);
-        IoHandlerFactory io =
-                Epoll.isAvailable() ? EpollIoHandler.newFactory() : NioIoHandler.newFactory();
-        if (!Epoll.isAvailable()) {
-            LOG.info("epoll does not load here; using NIO", Epoll.unavailabilityCause());
-        }
+        IoHandlerFactory io = sockets.ioHandlers();
         this.group =
                 new MultiThreadIoEventLoopGroup(
                         config.eventLoops(), new DefaultThreadFactory("keelfs-rpc", true), io);
@@ -249,7 +227,7 @@ public final class RpcTransport implements AutoCloseable {
         if (self.role() == Role.PERSON && !self.subject().equals(identity.self().subject())) {
             throw new IOException("another user has logged in");
         }
-        tls = TlsContexts.of(identity);
+        sockets = SecureSockets.of(identity, config);
         quicTls = new QuicContexts(identity, this::isRevoked);
         certificateUntilMs = identity.certificate().getNotAfter().getTime();
     }
@@ -384,7 +362,7 @@ public final class RpcTransport implements AutoCloseable {
     private Bootstrap bootstrap(EventLoop eventLoop, Handshake handshake) {
         return new Bootstrap()
                 .group(eventLoop)
-                .channel(Epoll.isAvailable() ? EpollSocketChannel.class : NioSocketChannel.class)
+                .channelFactory((ChannelFactory<Channel>) sockets::newSocket)
                 .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, config.connectTimeoutMs())
                 .option(ChannelOption.ALLOCATOR, allocator)
                 .option(ChannelOption.TCP_NODELAY, true)
@@ -395,17 +373,16 @@ public final class RpcTransport implements AutoCloseable {
                         new ChannelInitializer<Channel>() {
                             @Override
                             protected void initChannel(Channel channel) {
-                                prepareTcp(channel, tls.client().newHandler(allocator), handshake);
+                                prepare(channel, sockets.secure(channel, false), handshake);
                             }
                         });
     }
 
     ServerBootstrap serverBootstrap(Function<Channel, Handshake> handshakeOf) {
-        Class<? extends ServerChannel> type =
-                Epoll.isAvailable() ? EpollServerSocketChannel.class : NioServerSocketChannel.class;
+
         return new ServerBootstrap()
                 .group(group)
-                .channel(type)
+                .channelFactory((ChannelFactory<ServerChannel>) sockets::newServerSocket)
                 .option(ChannelOption.SO_REUSEADDR, true)
                 .option(ChannelOption.SO_BACKLOG, 1024)
                 .childOption(ChannelOption.ALLOCATOR, allocator)
@@ -417,25 +394,21 @@ public final class RpcTransport implements AutoCloseable {
                         new ChannelInitializer<Channel>() {
                             @Override
                             protected void initChannel(Channel channel) {
-                                prepareTcp(
+                                prepare(
                                         channel,
-                                        tls.server().newHandler(allocator),
+                                        sockets.secure(channel, true),
                                         handshakeOf.apply(channel));
                             }
                         });
     }
 
-    private void prepareTcp(Channel channel, SslHandler ssl, Handshake handshake) {
-        ssl.setHandshakeTimeoutMillis(0); // The handshake has a deadline, which covers TLS too.
-        ssl.setCloseNotifyFlushTimeoutMillis(config.connectTimeoutMs());
-        ssl.setWrapDataSize(WRAP_BYTES);
-        var reads =
-                new AdaptiveRecvByteBufAllocator(
-                        AdaptiveRecvByteBufAllocator.DEFAULT_MINIMUM,
-                        AdaptiveRecvByteBufAllocator.DEFAULT_INITIAL,
-                        READ_BYTES_MAX);
-        channel.config().setRecvByteBufAllocator(reads.maxMessagesPerRead(READS_MAX));
-        prepare(channel, ssl, handshake);
+    /**
+     * The certificate of the peer of a TCP connection or a QUIC stream, after its TLS handshake.
+     */
+    X509Certificate peerCertificate(Channel channel) throws SSLPeerUnverifiedException {
+        return channel instanceof QuicStreamChannel stream
+                ? TlsSockets.peerCertificate(Objects.requireNonNull(stream.parent().sslEngine()))
+                : sockets.peerCertificate(channel);
     }
 
     /**
