@@ -23,9 +23,9 @@ import org.rocksdb.RocksIterator;
  *
  * @param checksum of all keys and values
  */
-record TableDigest(Family family, long rows, long checksum) {
+public record TableDigest(Family family, long rows, long checksum) {
     /** Reads all tables, and changes nothing. The server must not write meanwhile. */
-    static List<TableDigest> of(Path store) throws RocksDBException {
+    public static List<TableDigest> of(Path store) throws RocksDBException {
         return read(
                 store,
                 (db, handles) -> {

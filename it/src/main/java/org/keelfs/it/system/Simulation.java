@@ -1,0 +1,152 @@
+package org.keelfs.it.system;
+
+import static org.keelfs.it.system.host.VirtualTime.MS;
+import static org.keelfs.it.system.host.VirtualTime.S;
+import static org.keelfs.it.system.host.VirtualTime.US;
+
+import java.util.SplittableRandom;
+import org.keelfs.it.system.cluster.ClusterFiles;
+import org.keelfs.it.system.cluster.FaultInjector;
+import org.keelfs.it.system.cluster.FaultInjector.Injected;
+import org.keelfs.it.system.cluster.SimulatedCluster;
+import org.keelfs.it.system.host.Choices;
+import org.keelfs.it.system.host.Journal;
+import org.keelfs.it.system.host.Preemption;
+import org.keelfs.it.system.host.SeededScheduler;
+import org.keelfs.it.system.host.VirtualTime;
+import org.keelfs.it.system.workload.Administrator;
+import org.keelfs.it.system.workload.Applications;
+
+/**
+ * One run of the simulator. It starts a cluster and its programs, plays a script, and then checks
+ * what is left. The script is either {@link #playRandomly} or a <i>scene</i>: a test that injects
+ * particular faults. All checks apply to both.
+ */
+public final class Simulation {
+    /** What happens between the start of the programs and the final checks. */
+    public interface Script {
+        void play(Simulation simulation) throws Exception;
+    }
+
+    private static final int CALLS_PER_ROUND = 300;
+
+    /** Keeps the programs busy during a long fault, and at its end. */
+    private static final int CALLS_PER_SLICE = 40;
+
+    private static final int SLICES = 3;
+
+    private final Journal journal;
+    private final SimulatedCluster cluster;
+    private final FaultInjector faults;
+    private final Applications applications;
+    private final Administrator administrator;
+    private final FinalChecks finalChecks;
+    private final SplittableRandom random;
+    private final int rounds;
+    private final boolean overlapping;
+    private final int preemptionSpacing;
+    private final long preemptionNs;
+
+    /**
+     * Chooses all settings.
+     *
+     * @throws Choices.BadSetting if the user has given a wrong one
+     */
+    Simulation(SeededScheduler scheduler, Choices choices, Journal journal, ClusterFiles files) {
+        this.journal = journal;
+        this.cluster = new SimulatedCluster(scheduler, choices, journal, files);
+        this.faults = new FaultInjector(cluster, choices, journal);
+        this.applications = new Applications(cluster, faults, choices, journal);
+        this.administrator = new Administrator(cluster, faults, applications, choices, journal);
+        this.finalChecks = new FinalChecks(this, choices);
+        this.random = choices.random("rounds");
+        this.rounds = choices.within("rounds", 0, 1_000, 6);
+        this.overlapping = choices.flag("two-faults", choices.level() == 0 ? 0 : 40);
+        this.preemptionSpacing = choices.number("preemption-spacing", 0, 8, 64, 64);
+        this.preemptionNs = choices.number("preemption-us", 100, 2_000, 20_000) * US;
+        choices.requireAllOverridesUsed();
+    }
+
+    public Journal journal() {
+        return journal;
+    }
+
+    public SimulatedCluster cluster() {
+        return cluster;
+    }
+
+    public FaultInjector faults() {
+        return faults;
+    }
+
+    public Applications applications() {
+        return applications;
+    }
+
+    public Administrator administrator() {
+        return administrator;
+    }
+
+    /** Runs in the first thread of the simulation. */
+    void run(Script script) {
+        try {
+            Thread.startVirtualThread(new ProgressCheck(this));
+            cluster.start();
+            applications.prepare();
+            administrator.prepare();
+            if (preemptionSpacing > 0) {
+                Preemption.enable(preemptionSpacing, preemptionNs);
+            }
+            applications.start();
+            script.play(this);
+            administrator.awaitTasks();
+            applications.stop();
+            finalChecks.run();
+        } catch (Exception | AssertionError e) {
+            journal.fail("the script", e);
+        }
+    }
+
+    /** Each round is a burst of calls with a fault in its middle, and then a pause. */
+    void playRandomly() throws InterruptedException {
+        for (int round = 0; round < rounds; round++) {
+            applications.allow(CALLS_PER_ROUND);
+            applications.awaitBudget(
+                    random.nextInt(CALLS_PER_ROUND / 2, CALLS_PER_ROUND), Long.MAX_VALUE);
+            boolean tasksFirst = random.nextBoolean();
+            if (tasksFirst) {
+                administrator.startTasks();
+            }
+            VirtualTime.sleep(VirtualTime.between(random, 100 * US, 50 * MS));
+            Thread second = Thread.startVirtualThread(this::maybeInjectAnother);
+            if (!tasksFirst) {
+                administrator.startTasks();
+            }
+            injectFault();
+            second.join();
+            applications.awaitBudget(0, Long.MAX_VALUE);
+            VirtualTime.sleep(VirtualTime.between(random, MS, 15 * S));
+        }
+    }
+
+    private void maybeInjectAnother() {
+        if (overlapping) {
+            VirtualTime.sleep(VirtualTime.between(random, MS, 20 * S));
+            injectFault();
+        }
+    }
+
+    /** Half of the faults outlast the lease term of 10 s, or nearly do. */
+    private void injectFault() {
+        long durationNs =
+                random.nextBoolean()
+                        ? VirtualTime.between(random, 10 * MS, 10 * S)
+                        : random.nextLong(8 * S, 40 * S);
+        try (Injected fault = faults.beginRandom()) {
+            for (int i = 0; fault != null && i < SLICES; i++) {
+                VirtualTime.sleep(durationNs / SLICES);
+                applications.allow(CALLS_PER_SLICE);
+            }
+        }
+    }
+}

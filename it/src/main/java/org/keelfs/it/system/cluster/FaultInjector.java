@@ -1,0 +1,307 @@
+package org.keelfs.it.system.cluster;
+
+import static org.keelfs.it.system.host.VirtualTime.MS;
+import static org.keelfs.it.system.host.VirtualTime.S;
+import static org.keelfs.it.system.host.VirtualTime.US;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.SplittableRandom;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.it.system.host.Choices;
+import org.keelfs.it.system.host.Journal;
+import org.keelfs.it.system.host.SeededScheduler;
+import org.keelfs.it.system.host.VirtualHost;
+import org.keelfs.it.system.host.VirtualNetwork;
+import org.keelfs.it.system.host.VirtualTime;
+
+/**
+ * Injects faults, either chosen by the seed or by a scene, and knows which ones are in progress.
+ */
+public final class FaultInjector {
+    /** The hosts that a random fault hits. */
+    public enum Target {
+        NODE,
+        LEADER,
+        ANY_SERVER,
+
+        /** All metadata servers and storage nodes at once, as in a power failure of their rack. */
+        ALL_SERVERS,
+        MOUNT
+    }
+
+    /** A fault in progress. */
+    public final class Injected implements AutoCloseable {
+        private final String description;
+        private final List<? extends ClusterMember> victims;
+        private final List<Runnable> repairs = new ArrayList<>();
+        private final List<MountHost> absent = new ArrayList<>();
+        private final FaultKind kind;
+
+        private Injected(FaultKind kind, List<? extends ClusterMember> victims) {
+            this.kind = kind;
+            this.victims = victims;
+            this.description = kind + " " + victims;
+        }
+
+        /** Ends the fault, restarts killed daemons, and waits until absent mounts have resumed. */
+        @Override
+        public void close() {
+            if (!active.contains(this)) {
+                return;
+            }
+            repairs.forEach(Runnable::run);
+            if (kind.kills()) {
+                victims.forEach(ClusterMember::start);
+            }
+            journal.add("END OF " + description);
+            active.remove(this);
+            lastEndNs = VirtualTime.now();
+            lastFullNs = kind == FaultKind.FULL_DISK ? lastEndNs : lastFullNs;
+            absent.forEach(MountHost::endAbsence);
+        }
+    }
+
+    private final SimulatedCluster cluster;
+    private final Journal journal;
+    private final VirtualNetwork network;
+    private final SplittableRandom random;
+    private final int level;
+    private final List<FaultKind> kinds;
+    private final List<Target> targets;
+    private final boolean oneWriter;
+    private final List<Injected> active = new ArrayList<>();
+    private int count;
+    private long lastEndNs;
+    private long lastFullNs = Long.MIN_VALUE;
+
+    public FaultInjector(SimulatedCluster cluster, Choices choices, Journal journal) {
+        this.cluster = cluster;
+        this.journal = journal;
+        this.network = SeededScheduler.active().network();
+        this.random = choices.random("faults");
+        this.level = choices.level();
+        int percent = level == 0 ? 0 : 35;
+        this.kinds =
+                choices.subset("faults", FaultKind.class, List.of(FaultKind.values()), percent);
+        this.targets = choices.subset("targets", Target.class, List.of(Target.values()), 50);
+        if (level == 2 && !choices.isOverridden("targets")) {
+            targets.addAll(List.of(Target.MOUNT, Target.MOUNT));
+        }
+        this.oneWriter = choices.flag("one-writer", level == 2 ? 20 : 0);
+    }
+
+    /**
+     * Whether only the first mount changes anything. It then has no conflicts, and so must lose
+     * nothing even if it is suspended.
+     */
+    public boolean hasOneWriter() {
+        return oneWriter;
+    }
+
+    /** The number of faults so far. */
+    public int count() {
+        return count;
+    }
+
+    /** The time since which no fault has been in progress. */
+    public long calmSinceNs() {
+        return active.isEmpty() ? lastEndNs : VirtualTime.now();
+    }
+
+    /** Whether a disk has been full at some moment since this time. */
+    public boolean wasFullSince(long sinceNs) {
+        return lastFullNs >= sinceNs
+                || active.stream().anyMatch(each -> each.kind == FaultKind.FULL_DISK);
+    }
+
+    /** Begins one of this seed's faults. Returns null if none fits those in progress. */
+    public @Nullable Injected beginRandom() {
+        for (int attempt = 0; attempt < 50 && !kinds.isEmpty() && !targets.isEmpty(); attempt++) {
+            FaultKind kind = any(kinds);
+            Target target = any(targets);
+            List<? extends ClusterMember> victims =
+                    switch (target) {
+                        case NODE -> List.of(any(cluster.nodes()));
+                        case LEADER -> List.of(cluster.leader());
+                        case ANY_SERVER -> List.of(any(cluster.servers()));
+                        case ALL_SERVERS ->
+                                Stream.concat(cluster.servers().stream(), cluster.nodes().stream())
+                                        .toList();
+                        case MOUNT -> List.of(any(cluster.mounts()));
+                    };
+            if (isPossible(kind, target) && isAllowed(kind, victims)) {
+                return begin(kind, victims);
+            }
+        }
+        return null;
+    }
+
+    private <T> T any(List<T> list) {
+        return list.get(random.nextInt(list.size()));
+    }
+
+    private boolean isPossible(FaultKind kind, Target target) {
+        return switch (target) {
+            case NODE -> kind != FaultKind.SPLIT;
+            case LEADER, ANY_SERVER -> kind != FaultKind.SPLIT && kind != FaultKind.CUT_DATA_PATH;
+            case ALL_SERVERS -> kind.kills();
+            case MOUNT -> !kind.hitsDisk() && !(oneWriter && kind.kills());
+        };
+    }
+
+    /**
+     * Two storage nodes may fail together only if they are dead. With other faults the metadata
+     * server would not know why a mount cannot store its data, and would rightly suspend it.
+     */
+    private boolean isAllowed(FaultKind kind, List<? extends ClusterMember> victims) {
+        for (Injected other : active) {
+            boolean sameHost = other.victims.stream().anyMatch(victims::contains);
+            boolean twoNodes = hasNode(victims) && hasNode(other.victims);
+            if (kind != FaultKind.RESET
+                    && (sameHost || (twoNodes && !(kind.kills() && other.kind.kills())))) {
+                return false;
+            }
+        }
+        return level == 2 || endangered(kind, victims).isEmpty();
+    }
+
+    private boolean hasNode(List<? extends ClusterMember> members) {
+        return cluster.nodes().stream().anyMatch(members::contains);
+    }
+
+    /** The mounts that may lose their sessions by a fault. */
+    private List<MountHost> endangered(FaultKind kind, List<? extends ClusterMember> victims) {
+        boolean cutsTheOnlyServer =
+                kind.partitions()
+                        && kind != FaultKind.CUT_FROM_SERVERS
+                        && cluster.servers().size() == 1
+                        && (kind == FaultKind.SPLIT || victims.contains(cluster.leader()));
+        return cluster.mounts().stream()
+                .filter(mount -> cutsTheOnlyServer || (kind.silences() && victims.contains(mount)))
+                .filter(MountHost::isMounted)
+                .toList();
+    }
+
+    /** Begins a fault of one host. */
+    public Injected begin(FaultKind kind, ClusterMember victim) {
+        return begin(kind, List.of(victim));
+    }
+
+    /** Begins the same fault on several hosts at once. */
+    public Injected begin(FaultKind kind, List<? extends ClusterMember> victims) {
+        var fault = new Injected(kind, victims);
+        register(fault);
+        fault.absent.addAll(endangered(kind, victims));
+        fault.absent.forEach(MountHost::beginAbsence);
+        victims.forEach(victim -> fault.repairs.add(apply(kind, victim)));
+        return fault;
+    }
+
+    /**
+     * Registers a fault that a scene makes by itself, so that the checks know of it.
+     *
+     * @param kind the most similar kind
+     * @param repair ends the fault
+     */
+    public Injected beginCustom(FaultKind kind, ClusterMember victim, Runnable repair) {
+        var fault = new Injected(kind, List.of(victim));
+        register(fault);
+        fault.absent.addAll(endangered(kind, fault.victims));
+        fault.absent.forEach(MountHost::beginAbsence);
+        fault.repairs.add(repair);
+        return fault;
+    }
+
+    private void register(Injected fault) {
+        journal.add("FAULT " + fault.description);
+        active.add(fault);
+        count++;
+    }
+
+    /** Returns the action that ends the fault. */
+    private Runnable apply(FaultKind kind, ClusterMember victim) {
+        VirtualHost host = victim.host();
+        return switch (kind) {
+            case KILL -> {
+                victim.kill();
+                yield () -> {};
+            }
+            case POWER_CUT -> {
+                victim.kill();
+                host.cutPower();
+                yield cut(host, _ -> true);
+            }
+            case PAUSE -> {
+                var paused = victim.process();
+                paused.setPaused(true);
+                yield () -> paused.setPaused(false);
+            }
+            case ISOLATE -> cut(host, _ -> true);
+            case ONE_WAY -> {
+                boolean outgoing = random.nextBoolean();
+                yield network.partition((from, to) -> host.equals(outgoing ? from : to));
+            }
+            case CUT_FROM_SERVERS -> cut(host, among(cluster.servers()));
+            case CUT_DATA_PATH ->
+                    cut(
+                            host,
+                            among(
+                                    victim instanceof MountHost
+                                            ? cluster.nodes()
+                                            : cluster.mounts()));
+            case SPLIT -> {
+                Predicate<VirtualHost> inside = among(List.of(victim, cluster.leader()));
+                yield network.partition((from, to) -> inside.test(from) != inside.test(to));
+            }
+            case PACKET_LOSS -> network.losePackets(host);
+            case RESET -> {
+                for (int i = 0; i < 10; i++) {
+                    resetSoon(host, 500 * MS);
+                }
+                yield () -> {};
+            }
+            case SLOW_DISK -> slowDown(host, VirtualTime.between(random, 20 * MS, 3 * S));
+            case HUNG_DISK -> slowDown(host, Long.MAX_VALUE);
+            case FULL_DISK ->
+                    ((ServerHost) victim)
+                            .fillDisk(random.nextBoolean() ? 0 : random.nextLong(300 << 20));
+            case CLOCK_STEP -> {
+                long stepNs =
+                        VirtualTime.between(random, S, 600 * S) * (random.nextBoolean() ? 1 : -1);
+                host.stepWallClock(stepNs);
+                yield () -> host.stepWallClock(-stepNs);
+            }
+        };
+    }
+
+    private static Predicate<VirtualHost> among(List<? extends ClusterMember> members) {
+        return host -> members.stream().anyMatch(member -> member.host().equals(host));
+    }
+
+    private Runnable cut(VirtualHost host, Predicate<VirtualHost> others) {
+        return network.partition(
+                (from, to) ->
+                        (from.equals(host) && others.test(to))
+                                || (to.equals(host) && others.test(from)));
+    }
+
+    private static Runnable slowDown(VirtualHost host, long extraNs) {
+        host.disk().setExtraSync(extraNs);
+        return () -> host.disk().setExtraSync(0);
+    }
+
+    /** Resets one connection of a host, at a random moment within this time. */
+    public void resetSoon(VirtualHost host, long withinNs) {
+        SeededScheduler.active()
+                .after(
+                        VirtualTime.between(random, 10 * US, withinNs),
+                        () -> {
+                            journal.add("RESET " + network.resetConnection(random, host::equals));
+                            count++;
+                            lastEndNs = VirtualTime.now();
+                        });
+    }
+}

@@ -1,0 +1,224 @@
+package org.keelfs.it.system.cluster;
+
+import static org.keelfs.it.system.host.VirtualTime.S;
+
+import java.lang.reflect.Constructor;
+import java.lang.reflect.Method;
+import java.nio.file.Path;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.concurrent.CompletionException;
+import java.util.function.Consumer;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.FsException;
+import org.keelfs.client.activity.Activity;
+import org.keelfs.client.job.Jobs;
+import org.keelfs.client.lease.KernelCache;
+import org.keelfs.client.mount.ClientKind;
+import org.keelfs.client.mount.ClientStack;
+import org.keelfs.client.mount.MountConfig;
+import org.keelfs.config.ConfigFile;
+import org.keelfs.it.system.host.Journal;
+import org.keelfs.it.system.host.VirtualHost;
+import org.keelfs.it.system.host.VirtualProcess;
+import org.keelfs.it.system.host.VirtualTime;
+import org.keelfs.it.system.kernel.FailedCall;
+import org.keelfs.it.system.kernel.FuseConnection;
+import org.keelfs.it.system.kernel.KernelModel;
+import org.keelfs.it.system.kernel.UserProcess;
+import org.keelfs.model.Caller;
+import org.keelfs.model.InodeId;
+
+/**
+ * A host that mounts the volume: the real {@link ClientStack} below a {@link KernelModel}.
+ *
+ * <p>The host is <i>absent</i> from the start of a fault that may cost it its session, until it has
+ * answered a call again. Only an absence excuses the errors that report lost changes.
+ */
+public final class MountHost implements ClusterMember {
+    /** The log lines with which a mount reports a loss. */
+    private static final Pattern LOSS =
+            Pattern.compile(
+                    "Conflict at .*|Job .. is stopped.*|.*file locks are lost.*|.* lost with the session"
+                            + "|\\{}: \\{}|The unsent bytes of .. cannot be kept.*");
+
+    /** A mount learns of its suspension with its next renewal, which is due every 2 s. */
+    private static final long NOTICE_NS = 3 * S;
+
+    private record Mounted(VirtualProcess daemon, KernelModel kernel, ClientStack stack) {}
+
+    private final VirtualHost host;
+    private final Path config;
+    private final Journal journal;
+    private final SplittableRandom random;
+    private final Caller user;
+
+    /** The inodes on which a new process has been told of a loss since the last absence. */
+    private final Set<InodeId> reported = new HashSet<>();
+
+    private Consumer<FailedCall> onPageLost = _ -> {};
+    private @Nullable Mounted mounted;
+    private int absences;
+    private long returnedNs = -1;
+
+    MountHost(
+            VirtualHost host, Path config, Journal journal, SplittableRandom random, Caller user) {
+        this.host = host;
+        this.config = config;
+        this.journal = journal;
+        this.random = random;
+        this.user = user;
+    }
+
+    private Mounted mounted() {
+        return Objects.requireNonNull(mounted, "it has never been mounted");
+    }
+
+    @Override
+    public VirtualHost host() {
+        return host;
+    }
+
+    @Override
+    public VirtualProcess process() {
+        return mounted().daemon;
+    }
+
+    public KernelModel kernel() {
+        return mounted().kernel;
+    }
+
+    public ClientStack stack() {
+        return mounted().stack;
+    }
+
+    public boolean isMounted() {
+        return mounted != null && mounted.daemon.isAlive();
+    }
+
+    /** Sets the listener for failed write-backs of mapped pages. */
+    public void onPageLost(Consumer<FailedCall> listener) {
+        onPageLost = listener;
+    }
+
+    /** Mounts the volume, as {@code org.keelfs.client.mount.Mount} does. */
+    public void mount() {
+        VirtualProcess daemon = host.startProcess();
+        var connection = new FuseConnection(daemon, journal, random, user);
+        var kernel = new KernelModel(connection, failure -> onPageLost.accept(failure));
+        try {
+            ClientStack stack = daemon.call(() -> open(kernel));
+            connection.connect(stack.fileSystem());
+            mounted = new Mounted(daemon, kernel, stack);
+        } catch (CompletionException e) {
+            daemon.kill();
+            throw e;
+        }
+    }
+
+    private ClientStack open(KernelModel kernel) throws ReflectiveOperationException {
+        ClientStack stack =
+                ClientStack.open(
+                        ConfigFile.load(config, MountConfig.class),
+                        ClientKind.DAEMON,
+                        "/mnt",
+                        new Activity(List::of),
+                        kernel,
+                        new Jobs(kernel.processTable(), "/mnt"));
+        Class<?> lostAndFound = Class.forName(ClientStack.class.getPackageName() + ".LostAndFound");
+        Constructor<?> create =
+                lostAndFound.getDeclaredConstructor(ClientStack.class, KernelCache.class);
+        Method start = lostAndFound.getDeclaredMethod("start");
+        create.setAccessible(true);
+        start.setAccessible(true);
+        start.invoke(create.newInstance(stack, kernel));
+        return stack;
+    }
+
+    /** Mounts the volume as soon as the servers allow it. */
+    @Override
+    public void start() {
+        while (!isMounted()) {
+            try {
+                mount();
+            } catch (CompletionException e) {
+                if (!(e.getCause() instanceof FsException refusal)) {
+                    throw e;
+                }
+                journal.add(host + " cannot mount: " + refusal.getMessage());
+                VirtualTime.sleep(S);
+            }
+        }
+    }
+
+    @Override
+    public void kill() {
+        kernel().connection().abort();
+    }
+
+    /** Unmounts, and checks that everything has been saved. */
+    public void unmount() {
+        List<String> unsaved =
+                process()
+                        .call(
+                                () -> {
+                                    List<String> left = stack().flush();
+                                    stack().close();
+                                    return left;
+                                });
+        journal.check(
+                unsaved.isEmpty() || hasBeenAbsent(),
+                "an unmount leaves files unsaved",
+                () -> host + ": " + unsaved);
+        kill();
+    }
+
+    /** Notes the start of a fault that may cost this host its session. */
+    public void beginAbsence() {
+        absences++;
+    }
+
+    /** Notes the end of that fault, and waits until the mount has resumed. */
+    public void endAbsence() {
+        VirtualTime.sleep(NOTICE_NS);
+        UserProcess probe = kernel().startProcess();
+        try {
+            probe.statfs(InodeId.ROOT);
+            probe.fsyncDirectory(InodeId.ROOT);
+        } catch (FailedCall _) {
+            // It may report a loss, or meet the next fault.
+        }
+        probe.exit();
+        absences--;
+        returnedNs = VirtualTime.now();
+        reported.clear();
+        journal.add(host + " is back");
+    }
+
+    public boolean hasBeenAbsent() {
+        return absences > 0 || returnedNs >= 0;
+    }
+
+    /** Whether the host has been absent at some moment since this time. */
+    public boolean wasAbsentSince(long sinceNs) {
+        return absences > 0 || returnedNs >= sinceNs;
+    }
+
+    /** Whether a process that is younger than the last absence may be told of a loss once. */
+    public boolean mayReportLossOnce(InodeId inode) {
+        return hasBeenAbsent() && reported.add(inode);
+    }
+
+    boolean mayLogError(VirtualHost logging, String format) {
+        return logging.equals(host) && hasBeenAbsent() && LOSS.matcher(format).matches();
+    }
+
+    @Override
+    public String toString() {
+        return host.name();
+    }
+}

@@ -1,0 +1,322 @@
+package org.keelfs.it.system.cluster;
+
+import static org.keelfs.it.system.host.VirtualTime.S;
+import static org.keelfs.it.system.host.VirtualTime.US;
+
+import java.lang.reflect.Method;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.SplittableRandom;
+import java.util.TreeMap;
+import java.util.concurrent.Callable;
+import org.keelfs.cli.Keelfs;
+import org.keelfs.cli.session.AdminConfig;
+import org.keelfs.cli.session.AdminConnection;
+import org.keelfs.config.ConfigFile;
+import org.keelfs.it.system.host.Choices;
+import org.keelfs.it.system.host.Journal;
+import org.keelfs.it.system.host.SeededScheduler;
+import org.keelfs.it.system.host.VirtualHost;
+import org.keelfs.it.system.host.VirtualProcess;
+import org.keelfs.it.system.host.VirtualTime;
+import org.keelfs.model.Caller;
+import org.keelfs.wire.proto.MetadataProto.StatusReply;
+
+/** The real metadata servers, storage nodes and mounts of a run, each on a host of its own. */
+public final class SimulatedCluster {
+    public static final String VOLUME = "main";
+
+    /** The user of all processes if the mounts are limited. */
+    private static final int USER = 1000;
+
+    private static final long JOIN_LIMIT_NS = 120 * S;
+
+    /**
+     * The result of a command.
+     *
+     * @param output standard output and standard error
+     */
+    public record Finished(int exitCode, String output) {}
+
+    private final SeededScheduler scheduler;
+    private final Choices choices;
+    private final Journal journal;
+    private final ClusterFiles files;
+    private final SplittableRandom random;
+    private final List<ServerHost> servers = new ArrayList<>();
+    private final List<ServerHost> nodes = new ArrayList<>();
+    private final List<MountHost> mounts = new ArrayList<>();
+    private final Map<String, String> mountSettings = new TreeMap<>();
+    private final List<String> expectedErrors = new ArrayList<>();
+    private final VirtualHost admin;
+    private final long syncNs;
+    private final double drift;
+    private final boolean limited;
+    private String leader = "metadata1";
+
+    /** Chooses the size and the settings of the cluster. Nothing runs before {@link #start}. */
+    public SimulatedCluster(
+            SeededScheduler scheduler, Choices choices, Journal journal, ClusterFiles files) {
+        this.scheduler = scheduler;
+        this.choices = choices;
+        this.journal = journal;
+        this.files = files;
+        this.random = choices.random("cluster");
+        this.syncNs = choices.number("sync-us", 50, 500, 2_000) * US;
+        this.drift = choices.number("drift-percent", 0, 0, 2) / 100.0;
+        this.limited = choices.flag("limited", 15);
+        scheduler.network().setTypicalDelay(choices.number("delay-us", 30, 200, 1_000) * US);
+        this.admin = newHost("admin");
+        chooseMountSettings();
+        int replicated = choices.level() == 0 ? 1 : 3;
+        int serverCount = choices.within("servers", 1, ClusterFiles.SERVERS_MAX, 1, 1, replicated);
+        for (int i = 0; i < serverCount; i++) {
+            addServer();
+        }
+        for (int i = choices.within("nodes", 3, ClusterFiles.NODES_MAX, 3, 4); i > 0; i--) {
+            addNode();
+        }
+        for (int i = choices.number("mounts", 1, 2, 2, 2, 3, 3); i > 0; i--) {
+            addMount();
+        }
+    }
+
+    private void chooseMountSettings() {
+        mountSettings.put("sync-namespace", "" + choices.flag("sync-namespace", 15));
+        mountSettings.put("sync-close", "" + choices.flag("sync-close", 15));
+        mountSettings.put("relay", choices.flag("relay", 30) ? "on" : "auto");
+        mountSettings.put("dirty-age", choices.number("dirty-ms", 3_000, 3_000, 20) + "ms");
+        mountSettings.put("write-buffer", choices.number("buffer-mib", 4, 64) + "M");
+        mountSettings.put("clean-cache", choices.number("cache-mib", 4, 32) + "M");
+    }
+
+    private VirtualHost newHost(String name) {
+        VirtualHost host = scheduler.addHost(name);
+        host.disk().setTypicalSync(syncNs);
+        host.setClockRate(1 + drift * (2 * random.nextDouble() - 1));
+        return host;
+    }
+
+    /**
+     * Adds the user's settings, such as metadata.lease-term for a role or node2.rack for a host.
+     */
+    private Path configure(String role, String name, Map<String, String> settings) {
+        var all = new TreeMap<>(settings);
+        all.putAll(choices.withPrefix(role + "."));
+        all.putAll(choices.withPrefix(name + "."));
+        return files.configure(name, all);
+    }
+
+    /** Configures another metadata server, which joins the group when it is started. */
+    public ServerHost addServer() {
+        int number = servers.size() + 1;
+        String name = "metadata" + number;
+        var settings =
+                Map.of(
+                        "name",
+                        name,
+                        "data-dir",
+                        files.data(name).toString(),
+                        "port",
+                        "700" + number,
+                        "raft-port",
+                        "710" + number,
+                        "dashboard-port",
+                        "-1",
+                        "heal-after",
+                        "20s");
+        if (number > 1) {
+            files.write(
+                    "pki/" + name + ".members",
+                    leader + " 127.0.0.1 700" + leader.substring(8) + "\n");
+        }
+        servers.add(
+                ServerHost.ofServer(newHost(name), configure("metadata", name, settings), journal));
+        return servers.getLast();
+    }
+
+    /** Configures another storage node, which joins the cluster when it is started. */
+    public ServerHost addNode() {
+        int number = nodes.size() + 1;
+        String name = "node" + number;
+        var settings =
+                Map.of(
+                        "name",
+                        name,
+                        "hostname",
+                        name,
+                        "data-dir",
+                        files.data(name).toString(),
+                        "port",
+                        "800" + number,
+                        "metadata-port",
+                        "7001",
+                        "metrics-port",
+                        "-1",
+                        "segment",
+                        "16M");
+        nodes.add(ServerHost.ofNode(newHost(name), configure("node", name, settings), journal));
+        return nodes.getLast();
+    }
+
+    /** Configures another host that can mount the volume. */
+    public MountHost addMount() {
+        String name = "mount" + (mounts.size() + 1);
+        var settings = new TreeMap<>(clientSettings());
+        settings.putAll(mountSettings);
+        settings.put("state-dir", files.data(name).toString());
+        Path config = configure("mount", name, settings);
+        mounts.add(new MountHost(newHost(name), config, journal, random.split(), user()));
+        return mounts.getLast();
+    }
+
+    private Map<String, String> clientSettings() {
+        return Map.of(
+                "metadata-port",
+                "7001",
+                "volume",
+                VOLUME,
+                "password-file",
+                files.password().toString());
+    }
+
+    /** Starts the servers, creates the volume, and mounts it on all hosts. */
+    public void start() {
+        files.configure("admin", Map.of("metadata-port", "7001"));
+        files.configure("client", clientSettings());
+        servers.getFirst().start();
+        servers.stream().skip(1).forEach(this::join);
+        nodes.forEach(ServerHost::start);
+        VirtualTime.sleep(S);
+        int owner = user().uid();
+        require(
+                "volume create %s --chunk-size 1M --owner %d:%d --password-file %s"
+                        .formatted(VOLUME, owner, owner, files.password()));
+        for (MountHost mount : mounts) {
+            if (limited) {
+                mount.mount(); // Without a CA in the cluster, the servers know only connected
+                // hosts.
+                require("host set " + mount + " --role writer --uids " + USER);
+                mount.kill();
+            }
+            mount.mount();
+        }
+    }
+
+    /** Starts a new metadata server, and waits until it is a member of the group. */
+    public void join(ServerHost server) {
+        String joined = "GroupMembership " + server + " is a member";
+        long before = journal.count(joined);
+        server.start();
+        boolean isMember = VirtualTime.await(JOIN_LIMIT_NS, () -> journal.count(joined) > before);
+        journal.check(isMember, "a new metadata server does not join", server::toString);
+    }
+
+    /** The user of all processes on the mounts: root, unless the mounts are limited. */
+    public Caller user() {
+        return limited ? new Caller(USER, USER, new int[0]) : Caller.ROOT;
+    }
+
+    public ClusterFiles files() {
+        return files;
+    }
+
+    public List<ServerHost> servers() {
+        return servers;
+    }
+
+    public List<ServerHost> nodes() {
+        return nodes;
+    }
+
+    public List<MountHost> mounts() {
+        return mounts;
+    }
+
+    /** The metadata server that has most recently become the leader. It may be dead or deposed. */
+    public ServerHost leader() {
+        return servers.stream()
+                .filter(each -> each.toString().equals(leader))
+                .findAny()
+                .orElseThrow();
+    }
+
+    /** All metadata servers other than the {@link #leader}. */
+    public List<ServerHost> followers() {
+        return servers.stream().filter(each -> !each.equals(leader())).toList();
+    }
+
+    /** From now on, an ERROR line whose format string contains this text is no violation. */
+    public void expectError(String text) {
+        expectedErrors.add(text);
+    }
+
+    /**
+     * Gets each line of the product's log.
+     *
+     * @param error the line's format string if its level is ERROR, else empty
+     */
+    public void onLog(VirtualHost host, String message, String error) {
+        if (message.equals(host + " leads")) {
+            leader = host.name();
+        }
+        boolean excused =
+                error.isEmpty()
+                        || expectedErrors.stream().anyMatch(error::contains)
+                        || mounts.stream().anyMatch(each -> each.mayLogError(host, error))
+                        || servers.stream().anyMatch(each -> each.mayLogError(host))
+                        || nodes.stream().anyMatch(each -> each.mayLogError(host));
+        if (!excused) {
+            journal.fail("ERROR in the log: " + error, host + ": " + message);
+        }
+    }
+
+    /** Runs the real {@code keelfs} command with these arguments, separated by spaces. */
+    public Finished keelfs(String arguments) {
+        journal.add("$ keelfs " + arguments);
+        String[] words = (arguments + " --dir " + files.directory()).split(" ");
+        VirtualProcess process = admin.startProcess();
+        int exitCode =
+                process.call(
+                        () -> {
+                            Method run = Keelfs.class.getDeclaredMethod("run", String[].class);
+                            run.setAccessible(true);
+                            return (Integer)
+                                    Objects.requireNonNull(run.invoke(null, (Object) words));
+                        });
+        process.kill();
+        String output = process.output().toString(StandardCharsets.UTF_8);
+        journal.add(("keelfs " + arguments + " -> " + exitCode + "\n" + output).strip());
+        return new Finished(exitCode, output);
+    }
+
+    /** Runs a command that must succeed, and returns its output. */
+    public String require(String arguments) {
+        Finished finished = keelfs(arguments);
+        String command = arguments.replaceAll("^(\\S+( [a-z]+(?= |$))?).*", "$1");
+        journal.check(
+                finished.exitCode == 0,
+                "keelfs " + command + " fails",
+                () -> "keelfs " + arguments + " -> " + finished);
+        return finished.output;
+    }
+
+    /** Asks the leader for what {@code keelfs status} shows. */
+    public StatusReply status() {
+        VirtualProcess process = admin.startProcess();
+        Callable<StatusReply> ask =
+                () -> {
+                    Path config = files.directory().resolve("conf/admin.yaml");
+                    return new AdminConnection(ConfigFile.load(config, AdminConfig.class)).status();
+                };
+        try {
+            return process.call(ask);
+        } finally {
+            process.kill();
+        }
+    }
+}

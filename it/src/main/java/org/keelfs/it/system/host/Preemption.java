@@ -1,0 +1,63 @@
+package org.keelfs.it.system.host;
+
+import static org.keelfs.it.system.host.VirtualTime.US;
+
+import java.util.Arrays;
+import java.util.SplittableRandom;
+import org.keelfs.it.system.jdk.JdkHooks;
+
+/**
+ * Decides at which preemption points a thread is interrupted, and for how long. A point is chosen
+ * less often with each time that it has been chosen, so that rare code, where most races hide, gets
+ * as much attention as hot loops.
+ */
+public final class Preemption {
+    /** The weaver numbers the points below this limit. */
+    private static final int SITES = 1 << 17;
+
+    private static final int[] PASSES_LEFT = new int[SITES];
+    private static final int[] TIMES_CHOSEN = new int[SITES];
+
+    private static int spacing;
+    private static long stallMaxNs;
+
+    private Preemption() {}
+
+    static void disable() {
+        Arrays.fill(PASSES_LEFT, Integer.MAX_VALUE);
+    }
+
+    /**
+     * Starts preempting in the current run.
+     *
+     * @param firstSpacing a point is first chosen within about this many passes
+     * @param longestNs for which a preempted thread stands still
+     */
+    public static void enable(int firstSpacing, long longestNs) {
+        spacing = firstSpacing;
+        stallMaxNs = longestNs;
+        Arrays.fill(PASSES_LEFT, 0);
+        Arrays.fill(TIMES_CHOSEN, 0);
+    }
+
+    /** Called by woven code before each lock, atomic operation and volatile access. */
+    public static void at(int site) {
+        if (JdkHooks.unscheduledDepth == 0 && --PASSES_LEFT[site] < 0) {
+            choose(site);
+        }
+    }
+
+    private static void choose(int site) {
+        if (SeededScheduler.runningProcess() == null) {
+            return;
+        }
+        SeededScheduler scheduler = SeededScheduler.active();
+        SplittableRandom random = scheduler.random();
+        int times = ++TIMES_CHOSEN[site];
+        PASSES_LEFT[site] = random.nextInt(spacing * times);
+        if (times > 1 || random.nextInt(spacing) == 0) {
+            scheduler.stall(
+                    random.nextBoolean() ? 0 : VirtualTime.between(random, 5 * US, stallMaxNs));
+        }
+    }
+}

@@ -1,0 +1,199 @@
+package org.keelfs.it.system.kernel;
+
+import static org.keelfs.it.system.host.VirtualTime.MS;
+import static org.keelfs.it.system.host.VirtualTime.US;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.function.BiFunction;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.client.api.Call;
+import org.keelfs.client.api.Created;
+import org.keelfs.client.api.Entry;
+import org.keelfs.client.api.FileSystem;
+import org.keelfs.client.api.Opened;
+import org.keelfs.client.api.WouldBlock;
+import org.keelfs.it.system.host.Journal;
+import org.keelfs.it.system.host.SeededScheduler;
+import org.keelfs.it.system.host.VirtualProcess;
+import org.keelfs.it.system.host.VirtualTime;
+import org.keelfs.model.Attributes;
+import org.keelfs.model.Caller;
+import org.keelfs.model.InodeId;
+
+/**
+ * Carries requests from the kernel to a mount's daemon, in place of /dev/fuse and the package
+ * {@code fuse.kernel}. Like that package, it first tries a request without permission to wait.
+ */
+public final class FuseConnection {
+    /** The kernel does not interrupt these requests when their process is killed. */
+    private static final Set<String> UNINTERRUPTIBLE =
+            Set.of("flush", "release", "releasedir", "writepage");
+
+    /**
+     * A request that has no reply yet.
+     *
+     * @param name such as "write"
+     * @param text the request with its process and arguments
+     */
+    public record Request(String name, String text, long sinceNs, CompletableFuture<Object> reply) {
+        /** Whether the request waits for a file lock, which may rightly take any time. */
+        public boolean isLockWait() {
+            return name.equals("setlkw");
+        }
+    }
+
+    private final VirtualProcess daemon;
+    private final Journal journal;
+    private final SplittableRandom random;
+    private final Caller caller;
+    private final List<Request> pending = new ArrayList<>();
+    private @Nullable FileSystem files;
+    private int killsOneIn;
+
+    /**
+     * @param caller the user of all processes on this mount
+     */
+    public FuseConnection(
+            VirtualProcess daemon, Journal journal, SplittableRandom random, Caller caller) {
+        this.daemon = daemon;
+        this.journal = journal;
+        this.random = random;
+        this.caller = caller;
+    }
+
+    /** Starts to send requests to this file system. */
+    public void connect(FileSystem mounted) {
+        files = mounted;
+    }
+
+    /** Sends SIGKILL to the process of one in so many requests that wait; to none with 0. */
+    public void killWaitingProcesses(int oneIn) {
+        killsOneIn = oneIn;
+    }
+
+    public List<Request> pending() {
+        return pending;
+    }
+
+    public boolean isConnected() {
+        return daemon.isAlive();
+    }
+
+    /** Kills the daemon. All requests then fail with ENOTCONN. */
+    public void abort() {
+        daemon.kill();
+        for (Request request : pending) {
+            request.reply.completeExceptionally(new FsException(Errno.ENOTCONN));
+        }
+    }
+
+    /**
+     * Sends a request, and waits for its reply.
+     *
+     * @param what the request's name, then a space and its arguments if it has any
+     * @throws FailedCall with the daemon's errno, or with EINTR if the process was killed
+     */
+    @SuppressWarnings("unchecked") // The reply is the body's result.
+    <T> T ask(int pid, InodeId inode, String what, BiFunction<FileSystem, Call, T> body) {
+        String name = what.split(" ", 2)[0];
+        if (!daemon.isAlive()) {
+            throw new FailedCall(Errno.ENOTCONN, name, inode, "the daemon is dead");
+        }
+        String text =
+                "%s p%d %s %s%s"
+                        .formatted(
+                                daemon, pid % 100_000, name, inode, what.substring(name.length()));
+        var request = new Request(name, text, VirtualTime.now(), new CompletableFuture<>());
+        pending.add(request);
+        daemon.spawn(text, () -> serve(request, pid, inode, body));
+        try {
+            Object result = request.reply.join();
+            onReply(request, describe(result));
+            return (T) result;
+        } catch (CompletionException e) {
+            var failure = (FsException) Objects.requireNonNull(e.getCause());
+            onReply(request, failure.errno() + " " + failure.getMessage());
+            throw new FailedCall(failure.errno(), name, inode, "" + failure.getMessage());
+        }
+    }
+
+    private void serve(
+            Request request, int pid, InodeId inode, BiFunction<FileSystem, Call, ?> body) {
+        FileSystem mounted = Objects.requireNonNull(files);
+        var waiting = new Call(caller, pid, 0, true);
+        try {
+            Object result;
+            try {
+                result = body.apply(mounted, new Call(caller, pid, 0, false));
+            } catch (WouldBlock _) {
+                maybeKill(request);
+                result =
+                        ScopedValue.where(Call.EARLY_ANSWER, errno -> refuse(request, errno))
+                                .call(() -> body.apply(mounted, waiting));
+            }
+            if (!request.reply.complete(result)) {
+                boolean _ = Thread.interrupted();
+                releaseUnwanted(mounted, waiting, inode, result);
+            }
+        } catch (FsException e) {
+            request.reply.completeExceptionally(e);
+        }
+    }
+
+    private static void refuse(Request request, Errno errno) {
+        request.reply.completeExceptionally(new FsException(errno, "answered early"));
+    }
+
+    /** The kernel has not taken a reply, so the daemon closes the handle itself. */
+    private static void releaseUnwanted(FileSystem files, Call call, InodeId inode, Object result) {
+        if (result instanceof Opened opened) {
+            files.release(call, inode, opened.handle(), 0, false);
+        } else if (result instanceof Created created) {
+            releaseUnwanted(files, call, created.entry().attributes().inode(), created.opened());
+        }
+    }
+
+    private void maybeKill(Request request) {
+        if (killsOneIn == 0
+                || UNINTERRUPTIBLE.contains(request.name)
+                || random.nextInt(killsOneIn) > 0) {
+            return;
+        }
+        Thread server = Thread.currentThread();
+        Runnable kill =
+                () -> {
+                    if (!request.reply.isDone()) {
+                        journal.add("SIGKILL " + request.text);
+                        server.interrupt();
+                    }
+                };
+        long delayNs = VirtualTime.between(random, 10 * US, 10 * MS);
+        var _ = SeededScheduler.active().startLater(kill, delayNs);
+    }
+
+    private void onReply(Request request, String result) {
+        pending.remove(request);
+        long tookNs = VirtualTime.now() - request.sinceNs;
+        journal.onCall(request.isLockWait() ? 0 : tookNs);
+        journal.add(request.text + " -> " + result + " (" + tookNs / US + " us)");
+    }
+
+    private static String describe(Object result) {
+        return switch (result) {
+            case Attributes is ->
+                    "size " + is.size() + " uid " + is.uid() + " links " + is.linkCount();
+            case Entry entry -> entry.attributes().inode().toString();
+            case Created created -> describe(created.entry());
+            case Opened opened -> opened.directIo() ? "direct" : "cached";
+            default -> result.toString();
+        };
+    }
+}

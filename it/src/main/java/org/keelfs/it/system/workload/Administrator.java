@@ -1,0 +1,319 @@
+package org.keelfs.it.system.workload;
+
+import static org.keelfs.it.system.host.VirtualTime.S;
+
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.SplittableRandom;
+import java.util.TreeMap;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.it.system.cluster.FaultInjector;
+import org.keelfs.it.system.cluster.MountHost;
+import org.keelfs.it.system.cluster.ServerHost;
+import org.keelfs.it.system.cluster.SimulatedCluster;
+import org.keelfs.it.system.host.Choices;
+import org.keelfs.it.system.host.IntervalLock;
+import org.keelfs.it.system.host.IntervalLock.Held;
+import org.keelfs.it.system.host.Journal;
+import org.keelfs.it.system.host.VirtualTime;
+import org.keelfs.it.system.kernel.UserProcess;
+import org.keelfs.it.system.workload.VolumeModel.Frozen;
+import org.keelfs.it.system.workload.VolumeModel.FrozenFile;
+
+/**
+ * Runs real {@code keelfs} commands while the programs work. Under faults a command may fail, but
+ * the effect of one that has succeeded must last.
+ */
+public final class Administrator {
+    /** The kinds of task. Each seed uses only some of them. */
+    public enum Task {
+        STATUS,
+        FSCK,
+        PACK,
+
+        /** Creates a snapshot, and at times removes an older one. */
+        SNAPSHOT,
+
+        /** Copies a file out of a snapshot with {@code keelfs restore}. */
+        RESTORE_FILE,
+
+        /** Backs up the metadata. The run ends with a restore of the last backup. */
+        BACKUP,
+        QUOTA,
+        GROUP,
+        DRAIN,
+        REPLICAS
+    }
+
+    /** A listing that must satisfy a condition at the end of the run. */
+    private record Expectation(String listing, Predicate<String> holds) {}
+
+    private record Snapshot(String name, FrozenFile file) {}
+
+    private record Backup(Path file, Frozen state) {}
+
+    private final SimulatedCluster cluster;
+    private final FaultInjector faults;
+    private final Applications applications;
+    private final VolumeModel volume;
+    private final Journal journal;
+    private final SplittableRandom random;
+    private final List<Task> tasks;
+    private final int tasksInARow;
+    private final int quotaMib;
+    private final boolean calm;
+    private final List<Snapshot> snapshots = new ArrayList<>();
+    private final Map<String, Expectation> expectations = new TreeMap<>();
+    private @Nullable Backup backup;
+    private int nameCount;
+    private boolean busy;
+
+    public Administrator(
+            SimulatedCluster cluster,
+            FaultInjector faults,
+            Applications applications,
+            Choices choices,
+            Journal journal) {
+        this.cluster = cluster;
+        this.faults = faults;
+        this.applications = applications;
+        this.volume = applications.volume();
+        this.journal = journal;
+        this.random = choices.random("administrator");
+        this.tasks =
+                choices.subset(
+                        "tasks", Task.class, List.of(Task.values()), choices.isNarrow() ? 8 : 20);
+        this.tasksInARow = choices.number("tasks-in-a-row", 1, 1, 4);
+        this.quotaMib = choices.number("quota-mib", 0, 0, 0, 0, 0, 6, 400, 100_000);
+        this.calm = choices.level() == 0;
+        if (faults.hasOneWriter()) {
+            tasks.retainAll(List.of(Task.STATUS, Task.FSCK, Task.PACK, Task.DRAIN, Task.GROUP));
+        }
+    }
+
+    /** Sets the quotas with which the run begins. */
+    public void prepare() {
+        if (quotaMib > 0) {
+            for (String holder : List.of("/d0", "--user 1000", "--user 1001")) {
+                cluster.require("quota set " + holder + " --size " + quotaMib + "M");
+            }
+        }
+        if (quotaMib > 0 && quotaMib < 10_000) {
+            applications.errors().onTightQuota();
+        }
+    }
+
+    /** Starts a few of this seed's tasks in the background, unless the last ones still run. */
+    public void startTasks() {
+        if (busy || tasks.isEmpty()) {
+            return;
+        }
+        busy = true;
+        Thread.startVirtualThread(
+                () -> {
+                    for (int i = 0; i < tasksInARow; i++) {
+                        run(any(tasks));
+                    }
+                    busy = false;
+                });
+    }
+
+    /** Waits for the tasks in the background. */
+    public void awaitTasks() {
+        VirtualTime.await(Long.MAX_VALUE, () -> !busy);
+    }
+
+    private <T> T any(List<T> list) {
+        return list.get(random.nextInt(list.size()));
+    }
+
+    /** Does one task, and waits for its end. */
+    public void run(Task task) {
+        switch (task) {
+            case STATUS -> cluster.keelfs("status");
+            case FSCK -> {
+                // It rightly reports the chunks that other tasks move.
+                if (tasks.contains(Task.DRAIN) || tasks.contains(Task.REPLICAS)) {
+                    cluster.keelfs("fsck");
+                } else {
+                    succeeds("fsck");
+                }
+            }
+            case PACK ->
+                    succeeds("pack run / --min-size 4K --parity 2+1" + any(List.of("", " --lz4")));
+            case SNAPSHOT -> {
+                createSnapshot();
+                if (random.nextInt(3) == 0) {
+                    removeSnapshot();
+                }
+            }
+            case RESTORE_FILE -> restoreFile();
+            case BACKUP -> backUp();
+            case QUOTA -> setQuota();
+            case GROUP -> {
+                String name = "g" + ++nameCount;
+                change(name, "group add " + name, "group list", listed(name));
+            }
+            case DRAIN -> drain();
+            case REPLICAS -> {
+                int replicas = random.nextInt(calm ? 1 : 3, cluster.nodes().size() + 1);
+                cluster.keelfs(
+                        "volume set "
+                                + SimulatedCluster.VOLUME
+                                + " --yes --no-wait --replicas "
+                                + replicas);
+            }
+        }
+    }
+
+    /** Runs a command, which may fail only under faults. */
+    private boolean succeeds(String command) {
+        if (calm && faults.count() == 0) {
+            cluster.require(command);
+            return true;
+        }
+        return cluster.keelfs(command).exitCode() == 0;
+    }
+
+    /** Runs a command whose effect a listing must show at the end, if the command succeeds. */
+    private boolean change(
+            String subject, String command, String listing, Predicate<String> holds) {
+        expectations.remove(subject);
+        if (succeeds(command)) {
+            expectations.put(subject, new Expectation(listing, holds));
+        }
+        return expectations.containsKey(subject);
+    }
+
+    private static Predicate<String> listed(String word) {
+        return Pattern.compile("\\b" + word + "\\b").asPredicate();
+    }
+
+    /** Creates a snapshot, and notes what one of its files must contain. */
+    public void createSnapshot() {
+        String name = "s" + ++nameCount;
+        Frozen state =
+                volume.freeze(
+                        any(volume.slots),
+                        () ->
+                                change(
+                                        name,
+                                        "snapshot create " + name,
+                                        "snapshot list",
+                                        listed(name)));
+        if (state != null) {
+            String path = ".snapshots/" + name + "/" + state.slot().path;
+            snapshots.add(new Snapshot(name, new FrozenFile(path, state, new IntervalLock())));
+            volume.frozenFiles.add(snapshots.getLast().file);
+        }
+    }
+
+    /** Removes one of the snapshots, if there is any. */
+    public void removeSnapshot() {
+        if (snapshots.isEmpty()) {
+            return;
+        }
+        Snapshot old = snapshots.remove(random.nextInt(snapshots.size()));
+        try (Held _ = old.file.readers().lock(true)) {
+            volume.frozenFiles.remove(old.file);
+        }
+        change(old.name, "snapshot remove " + old.name, "snapshot list", listed(old.name).negate());
+    }
+
+    private void restoreFile() {
+        if (snapshots.isEmpty()) {
+            createSnapshot();
+            return;
+        }
+        Snapshot from = any(snapshots);
+        Frozen state = from.file.state();
+        String path = "restored" + ++nameCount;
+        String command =
+                "restore /%s --from %s --to /%s".formatted(state.slot().path, from.name, path);
+        // It fails if the file did not exist, or if its owner's quota is full.
+        if (cluster.keelfs(command).exitCode() == 0) {
+            volume.frozenFiles.add(new FrozenFile(path, state, new IntervalLock()));
+        }
+    }
+
+    /** The last backup that has succeeded must stay exact, however many fail after it. */
+    private void backUp() {
+        Path file = cluster.files().directory().resolve("backup" + ++nameCount);
+        if (volume.freeze(any(volume.slots), () -> succeeds("metadata backup " + file))
+                instanceof Frozen state) {
+            backup = new Backup(file, state);
+        }
+    }
+
+    private void setQuota() {
+        applications.errors().onTightQuota();
+        String holder = any(List.of("/", "/d0", "--user 1000"));
+        // The limit on files is out of reach, and identifies the command in the listing.
+        int files = 1_000_000 + ++nameCount;
+        String size = any(List.of("4M", "400M", "100G"));
+        change(
+                holder,
+                "quota set %s --size %s --files %d".formatted(holder, size, files),
+                "quota list --json",
+                listed(Integer.toString(files)));
+    }
+
+    private void drain() {
+        if (cluster.nodes().size() > 3) {
+            ServerHost node = any(cluster.nodes());
+            cluster.keelfs("node drain " + node);
+            VirtualTime.sleep(VirtualTime.between(random, S, 20 * S));
+            cluster.keelfs("node drain --stop " + node);
+        }
+    }
+
+    /** Checks that the effects of all successful commands have lasted. */
+    public void verify() {
+        var listings = new TreeMap<String, String>();
+        expectations.forEach(
+                (subject, expected) -> {
+                    String text = listings.computeIfAbsent(expected.listing, cluster::require);
+                    journal.check(
+                            expected.holds.test(text),
+                            "the effect of a command is lost",
+                            () ->
+                                    "keelfs "
+                                            + expected.listing
+                                            + " is wrong about "
+                                            + subject
+                                            + ":\n"
+                                            + text);
+                });
+    }
+
+    /** Whether a backup must restore exactly. A full disk releases them all (docs/LIMITS.md). */
+    public boolean hasBackup() {
+        return backup != null && !faults.wasFullSince(0);
+    }
+
+    /**
+     * Destroys the metadata servers, restores the last backup, and checks it.
+     *
+     * @param reader a host that has not mounted the volume at present
+     */
+    public void restoreBackup(MountHost reader) {
+        Backup last = Objects.requireNonNull(backup);
+        for (ServerHost server : cluster.servers()) {
+            server.kill();
+        }
+        String report = cluster.require("metadata restore --accept --unencrypted " + last.file);
+        journal.check(!report.contains("not exact"), "the last backup is not exact", () -> report);
+        cluster.servers().subList(1, cluster.servers().size()).clear();
+        cluster.expectError("runs on an older copy of its database");
+        cluster.servers().getFirst().start();
+        reader.start();
+        UserProcess process = reader.kernel().startProcess();
+        volume.readFrozen(process, last.state.slot().path, last.state);
+        process.exit();
+    }
+}

@@ -1,0 +1,89 @@
+package org.keelfs.it.system.workload;
+
+import static org.keelfs.it.system.host.VirtualTime.S;
+
+import java.util.Set;
+import org.keelfs.base.Errno;
+import org.keelfs.it.system.cluster.FaultInjector;
+import org.keelfs.it.system.cluster.MountHost;
+import org.keelfs.it.system.host.Journal;
+import org.keelfs.it.system.host.VirtualTime;
+import org.keelfs.it.system.kernel.FailedCall;
+import org.keelfs.it.system.kernel.UserProcess;
+
+/** Ends the run when a call fails without an excuse. Each excuse is as narrow as the manual's. */
+final class ErrorCheck {
+    /** The requests with which any process may learn that a file has lost changes. */
+    private static final Set<String> REPORTING = Set.of("fsync", "fsyncdir");
+
+    /** Mounts and servers learn of free space with their next heartbeats and renewals. */
+    private static final long SPACE_NOTICE_NS = 15 * S;
+
+    private final Journal journal;
+    private final FaultInjector faults;
+    private final boolean killsProcesses;
+    private boolean quotaIsTight;
+
+    ErrorCheck(Journal journal, FaultInjector faults, boolean killsProcesses) {
+        this.journal = journal;
+        this.faults = faults;
+        this.killsProcesses = killsProcesses;
+    }
+
+    /** From now on, a quota may be reached. */
+    void onTightQuota() {
+        quotaIsTight = true;
+    }
+
+    /**
+     * Runs a step of a process, and judges its error.
+     *
+     * @return whether the process can go on; it must exit if it was killed or has lost changes
+     */
+    boolean attempt(MountHost mount, UserProcess process, Runnable step) {
+        long beganNs = VirtualTime.now();
+        try {
+            step.run();
+            return true;
+        } catch (FailedCall e) {
+            require(isExcused(mount, process, e, beganNs), mount, e);
+            return e.errno() == Errno.EDQUOT || e.errno() == Errno.ENOSPC;
+        }
+    }
+
+    private boolean isExcused(
+            MountHost mount, UserProcess process, FailedCall failure, long beganNs) {
+        boolean sawAbsence = mayLose() && mount.wasAbsentSince(process.startedNs());
+        return switch (failure.errno()) {
+            case EINTR -> killsProcesses;
+            case ENOTCONN -> !process.isConnected();
+            case EDQUOT -> quotaIsTight;
+            case ENOSPC -> faults.wasFullSince(beganNs - SPACE_NOTICE_NS);
+            case ESTALE, ENOENT -> sawAbsence;
+            case EIO ->
+                    sawAbsence
+                            || (mayLose()
+                                    && REPORTING.contains(failure.request())
+                                    && mount.mayReportLossOnce(failure.inode()));
+            default -> false;
+        };
+    }
+
+    /** Judges the failed write-back of a mapped page, which belongs to no process. */
+    void onPageLost(MountHost mount, FailedCall failure) {
+        boolean noSpace = failure.errno() == Errno.ENOSPC && faults.wasFullSince(0);
+        require(noSpace || (mayLose() && mount.hasBeenAbsent()), mount, failure);
+    }
+
+    private boolean mayLose() {
+        return !faults.hasOneWriter();
+    }
+
+    private void require(boolean excused, MountHost mount, FailedCall failure) {
+        if (!excused) {
+            journal.fail(
+                    failure.errno() + " from " + failure.request(),
+                    mount + ": " + failure.getMessage());
+        }
+    }
+}

@@ -1,0 +1,120 @@
+package org.keelfs.it.system.workload;
+
+import static org.keelfs.it.system.kernel.KernelModel.PAGE_BYTES;
+
+import java.util.TreeMap;
+import org.keelfs.it.system.host.IntervalLock;
+import org.keelfs.it.system.host.IntervalLock.Held;
+import org.keelfs.it.system.kernel.UserProcess;
+
+/**
+ * What a file must contain.
+ *
+ * <p>While the model is <i>exact</i>, calls that conflict take turns, by locks that exist only in
+ * the simulator. Each call then has exactly one right result, and all other calls still overlap. A
+ * call whose outcome is unknown, such as a killed write, ends the exactness for good.
+ */
+final class FileModel {
+    /** Turns are intervals of bytes. The attributes have the positions after the last byte. */
+    static final long END = 1L << 50;
+
+    static final long OWNER = END + 1;
+    static final long MODE = END + 2;
+    static final long XATTR = END + 3;
+
+    private final IntervalLock turns = new IntervalLock();
+
+    /** The arrays are never changed, so that copies of the model can share them. */
+    private final TreeMap<Long, byte[]> pages = new TreeMap<>();
+
+    boolean exact;
+    long size;
+    int uid;
+    int mode = UserProcess.FILE_MODE;
+    int xattrLength;
+
+    /** The number of shared file locks, or -1 for an exclusive one. */
+    int lockHolders;
+
+    FileModel(boolean exact, int uid) {
+        this.exact = exact;
+        this.uid = uid;
+    }
+
+    FileModel copy() {
+        var copy = new FileModel(exact, uid);
+        copy.size = size;
+        copy.pages.putAll(pages);
+        return copy;
+    }
+
+    Held turn(long from, long to, boolean exclusive) {
+        return exact ? turns.lock(from, to, exclusive) : Held.NONE;
+    }
+
+    /** The turn for all bytes and the size. */
+    Held turn(boolean exclusive) {
+        return turn(0, END, exclusive);
+    }
+
+    /** The turn for a range, or for the whole file if the write would change its size. */
+    Held turnToWrite(long offset, long length) {
+        Held range = turn(offset, offset + length, true);
+        if (offset + length <= size) {
+            return range;
+        }
+        range.close();
+        return turn(true);
+    }
+
+    /** The bytes of a range, without those after the end of the file. */
+    byte[] read(long offset, int length) {
+        byte[] bytes = new byte[Math.clamp(size - offset, 0, length)];
+        long end = offset + bytes.length;
+        pages.subMap(offset & -PAGE_BYTES, end)
+                .forEach(
+                        (start, page) -> {
+                            long from = Math.max(offset, start);
+                            int count = (int) (Math.min(end, start + PAGE_BYTES) - from);
+                            System.arraycopy(
+                                    page,
+                                    (int) (from - start),
+                                    bytes,
+                                    (int) (from - offset),
+                                    count);
+                        });
+        return bytes;
+    }
+
+    /** Writes the first {@code length} bytes, and extends the file if necessary. */
+    void write(long offset, byte[] bytes, int length) {
+        overwrite(offset, bytes, length);
+        if (length > 0) {
+            size = Math.max(size, offset + length);
+        }
+    }
+
+    /** Replaces a range with zeros, without changing the size. */
+    void zero(long offset, int length) {
+        overwrite(offset, new byte[length], length);
+    }
+
+    void resize(long newSize) {
+        zero(newSize, PAGE_BYTES);
+        pages.tailMap(newSize, true).clear();
+        size = newSize;
+    }
+
+    private void overwrite(long offset, byte[] bytes, int length) {
+        for (int done = 0; exact && done < length; ) {
+            long start = (offset + done) & -PAGE_BYTES;
+            int inPage = (int) (offset + done - start);
+            int count = Math.min(PAGE_BYTES - inPage, length - done);
+            byte[] page =
+                    pages.get(start) instanceof byte[] old ? old.clone() : new byte[PAGE_BYTES];
+            System.arraycopy(bytes, done, page, inPage, count);
+            pages.put(start, page);
+            done += count;
+        }
+    }
+}

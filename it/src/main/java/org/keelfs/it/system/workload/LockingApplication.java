@@ -1,0 +1,217 @@
+package org.keelfs.it.system.workload;
+
+import static org.keelfs.client.api.OpenFlags.EXCLUSIVE;
+import static org.keelfs.client.api.OpenFlags.READ_ONLY;
+import static org.keelfs.client.api.OpenFlags.READ_WRITE;
+import static org.keelfs.client.api.OpenFlags.WRITE_ONLY;
+import static org.keelfs.it.system.host.VirtualTime.MS;
+import static org.keelfs.it.system.host.VirtualTime.US;
+import static org.keelfs.it.system.kernel.KernelModel.PAGE_BYTES;
+
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.List;
+import java.util.SplittableRandom;
+import org.keelfs.base.Errno;
+import org.keelfs.client.api.FileLock;
+import org.keelfs.it.system.host.IntervalLock;
+import org.keelfs.it.system.host.IntervalLock.Held;
+import org.keelfs.it.system.host.Journal;
+import org.keelfs.it.system.host.VirtualTime;
+import org.keelfs.it.system.kernel.Descriptor;
+import org.keelfs.it.system.kernel.FailedCall;
+import org.keelfs.it.system.kernel.UserProcess;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
+
+/**
+ * An application such as git or SQLite, whose instances update one file under a lock: lock, read,
+ * write, fsync, unlock. It takes no turns, so the file system's locks are its only protection.
+ *
+ * <p>The file is a set of bits, and each update sets a new one. The invariant is that of
+ * docs/operations/pauses.md: <b>an update that was acknowledged after fsync is never lost</b>,
+ * whichever host disappears at whichever step. In particular, a host that returns must not replace
+ * the file with a copy that it has read under a lock that it has lost since.
+ */
+final class LockingApplication {
+    /** How the instances exclude each other. */
+    enum Locking {
+        FLOCK,
+        FCNTL,
+        LOCK_FILE,
+        LOCK_DIRECTORY;
+
+        boolean isByName() {
+            return this == LOCK_FILE || this == LOCK_DIRECTORY;
+        }
+    }
+
+    private static final Name LOCK = Name.of("lock");
+    private static final Name STATE = Name.of("state");
+
+    private final Journal journal;
+    private final SplittableRandom random;
+    private final Locking locking;
+    private final boolean byRename;
+    private final InodeId directory;
+    private final BitSet acknowledged = new BitSet();
+
+    /** Shared by the updates, and exclusive for the removal of a stale lock. */
+    private final IntervalLock running = new IntervalLock();
+
+    private int runningCount;
+    private int updateCount;
+
+    /** Creates the application's directory, with a random kind of lock and of update. */
+    LockingApplication(
+            Journal journal,
+            SplittableRandom random,
+            List<Locking> kinds,
+            UserProcess process,
+            String name) {
+        this.journal = journal;
+        this.random = random;
+        this.locking = kinds.get(random.nextInt(kinds.size()));
+        this.byRename = random.nextBoolean();
+        this.directory = process.mkdir(InodeId.ROOT, Name.of(name));
+        journal.add(name + " uses " + this);
+        if (!locking.isByName()) {
+            process.create(directory, LOCK, WRITE_ONLY).close();
+        }
+        try (Descriptor state = process.create(directory, STATE, WRITE_ONLY)) {
+            state.write(0, new byte[PAGE_BYTES], true);
+            state.fsync(false);
+        }
+    }
+
+    /** Makes one update, unless another instance has the lock by name. */
+    void update(UserProcess process) {
+        boolean locked;
+        try (Held _ = running.lock(false)) {
+            runningCount++;
+            try {
+                locked =
+                        locking.isByName()
+                                ? updateUnderName(process)
+                                : updateUnderFileLock(process);
+            } finally {
+                runningCount--;
+            }
+        }
+        if (!locked && runningCount == 0) {
+            removeStaleLock(process);
+        }
+    }
+
+    private boolean updateUnderFileLock(UserProcess process) {
+        boolean flock = locking == Locking.FLOCK;
+        try (Descriptor lock = process.open(directory, LOCK, READ_WRITE)) {
+            lock.lock(flock, FileLock.Type.EXCLUSIVE, true);
+            updateInSomeProcess(process);
+            if (random.nextBoolean()) {
+                lock.lock(flock, FileLock.Type.UNLOCK, false);
+            }
+        }
+        return true;
+    }
+
+    private boolean updateUnderName(UserProcess process) {
+        boolean isDirectory = locking == Locking.LOCK_DIRECTORY;
+        try {
+            if (isDirectory) {
+                process.mkdir(directory, LOCK);
+            } else {
+                process.create(directory, LOCK, WRITE_ONLY | EXCLUSIVE).close();
+            }
+        } catch (FailedCall e) {
+            if (e.errno() != Errno.EEXIST) {
+                throw e;
+            }
+            return false;
+        }
+        updateInSomeProcess(process);
+        process.remove(directory, LOCK, isDirectory);
+        return true;
+    }
+
+    /** An instance that has failed leaves its lock by name. An administrator would remove it. */
+    private void removeStaleLock(UserProcess process) {
+        try (Held _ = running.lock(true)) {
+            NameSteps.racing(
+                    () -> process.remove(directory, LOCK, locking == Locking.LOCK_DIRECTORY));
+            process.fsyncDirectory(directory);
+        }
+    }
+
+    /** Some applications leave the work to a child, which may start a new session as sudo does. */
+    private void updateInSomeProcess(UserProcess holder) {
+        if (random.nextBoolean()) {
+            readAndWrite(holder);
+            return;
+        }
+        UserProcess child = holder.fork(random.nextBoolean());
+        try {
+            readAndWrite(child);
+        } finally {
+            child.exit();
+        }
+    }
+
+    private void readAndWrite(UserProcess process) {
+        var required = (BitSet) acknowledged.clone();
+        BitSet bits = read(process);
+        int own = updateCount++ % (PAGE_BYTES * Byte.SIZE);
+        bits.set(own);
+        VirtualTime.sleep(VirtualTime.between(random, 10 * US, 200 * MS));
+        byte[] bytes = Arrays.copyOf(bits.toByteArray(), PAGE_BYTES);
+        // An unlock stores what was written under a file lock, but not under a lock by name.
+        boolean syncs = locking.isByName() || random.nextInt(4) > 0;
+        if (byRename) {
+            Name temporary = Name.of("new" + own);
+            try (Descriptor file = process.create(directory, temporary, WRITE_ONLY | EXCLUSIVE)) {
+                file.write(0, bytes, true);
+                file.fsync(false);
+            }
+            process.rename(directory, temporary, directory, STATE, 0);
+            if (syncs) {
+                process.fsyncDirectory(directory);
+            }
+        } else {
+            try (Descriptor file = process.open(directory, STATE, WRITE_ONLY)) {
+                file.write(0, bytes, false);
+                if (syncs) {
+                    file.fsync(false);
+                }
+            }
+        }
+        if (syncs) {
+            journal.add("update " + own + " in " + directory + " is acknowledged");
+            requireAll(required, bits);
+            acknowledged.set(own);
+        }
+    }
+
+    private BitSet read(UserProcess process) {
+        try (Descriptor file = process.open(directory, STATE, READ_ONLY)) {
+            return BitSet.valueOf(file.read(0, PAGE_BYTES));
+        }
+    }
+
+    /** Checks the file after all instances have ended. */
+    void verify(UserProcess process) {
+        requireAll((BitSet) acknowledged.clone(), read(process));
+    }
+
+    private void requireAll(BitSet required, BitSet found) {
+        required.andNot(found);
+        journal.check(
+                required.isEmpty(),
+                "an acknowledged update is lost",
+                () -> "the file in " + directory + " lacks " + required + "; it uses " + this);
+    }
+
+    @Override
+    public String toString() {
+        return locking + (byRename ? " and renames" : " and writes in place");
+    }
+}

@@ -1,0 +1,59 @@
+package org.keelfs.it.system.workload;
+
+/** The kinds of step that a program takes. Each seed uses only some of them. */
+public enum Operation {
+    OPEN,
+    CLOSE,
+    READ,
+    WRITE,
+    APPEND,
+    TRUNCATE,
+
+    /** A truncation to hundreds of MiB, which needs a reservation under a quota. */
+    GROW,
+    FALLOCATE,
+
+    /** copy_file_range(2) of any range. */
+    COPY,
+
+    /** copy_file_range(2) of whole chunks, which the two files then share. */
+    CLONE,
+
+    /** A store into a shared mapping. */
+    STORE,
+    FSYNC,
+    STAT,
+    SEEK,
+    CHOWN,
+    CHMOD,
+    XATTR,
+
+    /** A write or a stat under a file lock. */
+    LOCK,
+    RENAME,
+    LINK,
+    UNLINK,
+    LIST,
+
+    /** Creates, renames or removes a subdirectory or a symbolic link in one. */
+    TREE,
+
+    /** Writes a file that was opened with O_TMPFILE, and gives it a name. */
+    TMPFILE,
+
+    /** Writes a new file, and renames it over an old one, as an editor does. */
+    SAVE,
+    STATFS,
+
+    /** Reads a file of a snapshot, or one that was restored from a snapshot. */
+    READ_FROZEN,
+
+    /** An update by a {@link LockingApplication}. */
+    APPLICATION,
+
+    /** A read or a write of a sector of a file, which {@link SectorHistory} checks. */
+    SECTOR,
+
+    /** A read or a write of a sector of a shared block device. */
+    DEVICE
+}
