@@ -7,7 +7,6 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.BooleanSupplier;
-import org.keelfs.client.api.FileSystemStatistics;
 import org.keelfs.it.cluster.TableDigest;
 import org.keelfs.it.system.cluster.MountHost;
 import org.keelfs.it.system.cluster.ServerHost;
@@ -69,15 +68,9 @@ final class FinalChecks {
             return;
         }
         UserProcess process = mounts.getFirst().kernel().startProcess();
-        if (!cluster.user().isRoot()
-                || journal.count("$ keelfs snapshot") + journal.count("$ keelfs metadata backup")
-                        > 0) {
-            return; // Some directories are closed to this user, or snapshots have inodes too.
-        }
         var named = new TreeSet<>(List.of(InodeId.ROOT));
         collect(process, InodeId.ROOT, named);
-        FileSystemStatistics all = process.statfs(InodeId.ROOT);
-        long alive = all.inodes() - all.inodesFree();
+        long alive = cluster.status().getInodes();
         journal.check(
                 alive == named.size(),
                 "an inode leaks",

@@ -15,6 +15,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FileTrees;
+import org.keelfs.it.system.cluster.ClusterFiles;
 import org.keelfs.it.system.host.Choices;
 import org.keelfs.it.system.jdk.JdkHooks;
 import org.keelfs.it.system.weave.ProductVariant;
@@ -169,6 +170,8 @@ public final class WorkerJvm implements AutoCloseable {
                     .keySet()
                     .removeIf(name -> name.matches("KEELFS_(?!TEST_RUN).*|NOTIFY_SOCKET"));
             builder.environment().put("MALLOC_ARENA_MAX", "2");
+            builder.environment()
+                    .put("XDG_CONFIG_HOME", scratch.resolve(ClusterFiles.HOME).toString());
             Process process = builder.start();
             child = new Child(process, scratch, process.outputWriter(), process.inputReader());
         }

@@ -20,7 +20,9 @@ import org.keelfs.security.tls.Role;
 public final class ClusterFiles {
     static final int SERVERS_MAX = 5;
     static final int NODES_MAX = 6;
-    static final int MOUNTS_MAX = 4;
+
+    /** XDG_CONFIG_HOME, where a login keeps its files, in the scratch directory. */
+    public static final String HOME = "run/home";
 
     private static final String PASSWORD = "volume.pass";
 

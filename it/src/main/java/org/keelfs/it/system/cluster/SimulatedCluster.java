@@ -7,13 +7,17 @@ import java.lang.reflect.Method;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.keelfs.cli.Keelfs;
+import org.keelfs.cli.host.LoginFiles;
 import org.keelfs.cli.session.AdminConfig;
 import org.keelfs.cli.session.AdminConnection;
 import org.keelfs.config.ConfigFile;
@@ -32,6 +36,10 @@ public final class SimulatedCluster {
 
     /** The user of all processes if the mounts are limited. */
     private static final int USER = 1000;
+
+    /** The commands that only the owner of a private volume can run. They use the login. */
+    private static final Pattern OF_OWNER =
+            Pattern.compile("login|volume (create|rekey)|snapshot|pack|restore");
 
     private static final long JOIN_LIMIT_NS = 120 * S;
 
@@ -56,6 +64,7 @@ public final class SimulatedCluster {
     private final long syncNs;
     private final double drift;
     private final boolean limited;
+    private final boolean isPrivate;
     private String leader = "metadata1";
 
     /** Chooses the size and the settings of the cluster. Nothing runs before {@link #start}. */
@@ -68,7 +77,8 @@ public final class SimulatedCluster {
         this.random = choices.random("cluster");
         this.syncNs = choices.number("sync-us", 50, 500, 2_000) * US;
         this.drift = choices.number("drift-percent", 0, 0, 2) / 100.0;
-        this.limited = choices.flag("limited", 15);
+        this.limited = choices.flag("limited", 12);
+        this.isPrivate = choices.flag("private", limited ? 50 : 0);
         scheduler.network().setTypicalDelay(choices.number("delay-us", 30, 200, 1_000) * US);
         this.admin = newHost("admin");
         chooseMountSettings();
@@ -115,20 +125,17 @@ public final class SimulatedCluster {
     public ServerHost addServer() {
         int number = servers.size() + 1;
         String name = "metadata" + number;
-        var settings =
-                Map.of(
-                        "name",
-                        name,
-                        "data-dir",
-                        files.data(name).toString(),
-                        "port",
-                        "700" + number,
-                        "raft-port",
-                        "710" + number,
-                        "dashboard-port",
-                        "-1",
-                        "heal-after",
-                        "20s");
+        var settings = new TreeMap<String, String>();
+        settings.put("name", name);
+        settings.put("data-dir", files.data(name).toString());
+        settings.put("port", "700" + number);
+        settings.put("raft-port", "710" + number);
+        settings.put("dashboard-port", "-1");
+        settings.put("heal-after", "20s");
+        if (isPrivate) {
+            settings.put("join-port", "720" + number);
+            settings.put("authority", files.directory().resolve("pki").toString());
+        }
         if (number > 1) {
             files.write(
                     "pki/" + name + ".members",
@@ -169,6 +176,13 @@ public final class SimulatedCluster {
         var settings = new TreeMap<>(clientSettings());
         settings.putAll(mountSettings);
         settings.put("state-dir", files.data(name).toString());
+        if (isPrivate) {
+            LoginFiles login = LoginFiles.ofThisUser();
+            settings.put("allow-other", "false");
+            settings.put("cert", login.cert().toString());
+            settings.put("key", login.key().toString());
+            settings.put("password-file", login.secret(VOLUME).toString());
+        }
         Path config = configure("mount", name, settings);
         mounts.add(new MountHost(newHost(name), config, journal, random.split(), user()));
         return mounts.getLast();
@@ -192,12 +206,16 @@ public final class SimulatedCluster {
         servers.stream().skip(1).forEach(this::join);
         nodes.forEach(ServerHost::start);
         VirtualTime.sleep(S);
-        int owner = user().uid();
-        require(
-                "volume create %s --chunk-size 1M --owner %d:%d --password-file %s"
-                        .formatted(VOLUME, owner, owner, files.password()));
+        if (isPrivate) {
+            createPrivateVolume();
+        } else {
+            int owner = user().uid();
+            require(
+                    "volume create %s --chunk-size 1M --owner %d:%d --password-file %s"
+                            .formatted(VOLUME, owner, owner, files.password()));
+        }
         for (MountHost mount : mounts) {
-            if (limited) {
+            if (limited && !isPrivate) {
                 mount.mount(); // Without a CA in the cluster, the servers know only connected
                 // hosts.
                 require("host set " + mount + " --role writer --uids " + USER);
@@ -205,6 +223,28 @@ public final class SimulatedCluster {
             }
             mount.mount();
         }
+    }
+
+    private void createPrivateVolume() {
+        require("quota set --new-private-volumes --size 100G --files 1000000");
+        String token =
+                Stream.of(require("user add owner --uid " + USER).split("\\s"))
+                        .max(Comparator.comparingInt(String::length))
+                        .orElseThrow();
+        require("login " + token + " --password-file " + files.password());
+        require(
+                "volume create "
+                        + VOLUME
+                        + " --private --chunk-size 1M --password-file "
+                        + files.password());
+    }
+
+    /**
+     * Whether the volume is private. Its owner then makes all mounts, and all commands on its
+     * files.
+     */
+    public boolean isPrivate() {
+        return isPrivate;
     }
 
     /** Starts a new metadata server, and waits until it is a member of the group. */
@@ -218,7 +258,7 @@ public final class SimulatedCluster {
 
     /** The user of all processes on the mounts: root, unless the mounts are limited. */
     public Caller user() {
-        return limited ? new Caller(USER, USER, new int[0]) : Caller.ROOT;
+        return limited || isPrivate ? new Caller(USER, USER, new int[0]) : Caller.ROOT;
     }
 
     public ClusterFiles files() {
@@ -278,7 +318,8 @@ public final class SimulatedCluster {
     /** Runs the real {@code keelfs} command with these arguments, separated by spaces. */
     public Finished keelfs(String arguments) {
         journal.add("$ keelfs " + arguments);
-        String[] words = (arguments + " --dir " + files.directory()).split(" ");
+        boolean ofOwner = isPrivate && OF_OWNER.matcher(arguments).lookingAt();
+        String[] words = (arguments + (ofOwner ? "" : " --dir " + files.directory())).split(" ");
         VirtualProcess process = admin.startProcess();
         int exitCode =
                 process.call(

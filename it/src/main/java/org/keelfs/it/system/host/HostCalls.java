@@ -1,6 +1,8 @@
 package org.keelfs.it.system.host;
 
 import java.io.IOException;
+import java.net.ServerSocket;
+import java.net.SocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.FileStore;
@@ -10,9 +12,11 @@ import java.util.function.Consumer;
 import org.apache.ratis.util.TimeDuration;
 import org.apache.ratis.util.TimeoutExecutor;
 import org.apache.ratis.util.function.CheckedRunnable;
+import org.keelfs.cli.host.JoinClient;
 import org.keelfs.it.system.jdk.JdkHooks;
 import org.keelfs.rpc.SecureSockets;
 import org.keelfs.security.tls.TlsIdentity;
+import org.keelfs.wire.proto.MetadataProto.JoinRequest;
 import org.rocksdb.RocksDB;
 
 /**
@@ -32,6 +36,19 @@ public final class HostCalls {
 
     public static SecureSockets sockets(TlsIdentity identity) {
         return new VirtualSockets(SeededScheduler.active().network(), identity.certificate());
+    }
+
+    public static JoinClient.Admitted logIn(JoinClient client, JoinRequest request)
+            throws ReflectiveOperationException {
+        return SeededScheduler.active().network().logins().ask(request);
+    }
+
+    public static void bind(ServerSocket socket, SocketAddress address, int backlog) {
+        // Only the port for logins is such a socket, and VirtualLogins bypasses it.
+    }
+
+    public static void bind(ServerSocket socket, SocketAddress address) {
+        bind(socket, address, 0);
     }
 
     public static String hostName() {

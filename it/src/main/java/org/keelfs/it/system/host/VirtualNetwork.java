@@ -23,6 +23,7 @@ public final class VirtualNetwork {
     private final List<VirtualSocket> sockets = new ArrayList<>();
     private final List<BiPredicate<VirtualHost, VirtualHost>> partitions = new ArrayList<>();
     private final List<VirtualHost> lossy = new ArrayList<>();
+    private final VirtualLogins logins = new VirtualLogins();
     private long typicalDelayNs = 100 * US;
     private int channelCount;
 
@@ -88,6 +89,10 @@ public final class VirtualNetwork {
 
     void after(long delayNs, Runnable task) {
         scheduler.after(delayNs, task);
+    }
+
+    VirtualLogins logins() {
+        return logins;
     }
 
     int nextChannelNumber() {

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.metadata.join.JoinPort;
 import org.rocksdb.MutableDBOptions;
 import org.rocksdb.RocksDB;
 import org.rocksdb.RocksDBException;
@@ -86,6 +87,8 @@ public final class VirtualProcess {
         resources.add(resource);
         if (resource instanceof FileChannel channel && path != null) {
             host.disk().onOpened(channel, path);
+        } else if (resource instanceof JoinPort port) {
+            scheduler.network().logins().onOpened(this, port);
         }
     }
 

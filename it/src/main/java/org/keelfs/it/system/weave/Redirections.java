@@ -59,6 +59,9 @@ final class Redirections {
                     jdk(FUTURE + ".delayedExecutor", "delayedExecutor"),
                     jdk("org/keelfs/base/BootClock.nanoTime", "nanoTime"),
                     host("org/keelfs/rpc/SecureSockets.of", "sockets"),
+                    host("org/keelfs/cli/host/JoinClient.ask", "logIn"),
+                    Map.entry("org/keelfs/port/OpenPort.listen", NOTHING),
+                    Map.entry("org/keelfs/port/OpenPort.close", NOTHING),
                     host("org/keelfs/client/mount/Host.name", "hostName"),
                     host("org/keelfs/client/mount/Host.number", "hostNumber"),
                     host("org/apache/ratis/util/TimeoutExecutor.getInstance", "ratisTimer"),
@@ -80,6 +83,7 @@ final class Redirections {
                     "org/rocksdb/RocksDB.syncWal",
                     "java/nio/file/FileStore.getUsableSpace",
                     "java/nio/file/FileStore.getTotalSpace",
+                    "java/net/ServerSocket.bind",
                     "java/lang/Runtime.addShutdownHook",
                     "java/lang/Runtime.halt",
                     "java/lang/System.exit",
@@ -93,11 +97,14 @@ final class Redirections {
     static final Set<String> CLOCKS =
             Set.of("java/lang/System.nanoTime", "java/lang/System.currentTimeMillis");
 
-    /** Calls whose results hold native memory or files, which a kill has to free. */
+    /**
+     * Calls whose results the process must know, mostly to free native memory when it is killed.
+     */
     static final Set<String> OPENERS =
             Set.of(
                     "org/rocksdb/RocksDB.open",
                     "org/rocksdb/RocksDB.openReadOnly",
+                    "org/keelfs/metadata/join/JoinPort.<init>",
                     "java/lang/foreign/Arena.ofShared");
 
     /** The methods of a platform thread that are forwarded to its virtual twin. */

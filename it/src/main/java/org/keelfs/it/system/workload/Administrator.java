@@ -47,7 +47,10 @@ public final class Administrator {
         QUOTA,
         GROUP,
         DRAIN,
-        REPLICAS
+        REPLICAS,
+
+        /** Gives a private volume a new key. */
+        REKEY
     }
 
     /** A listing that must satisfy a condition at the end of the run. */
@@ -91,6 +94,10 @@ public final class Administrator {
         this.tasksInARow = choices.number("tasks-in-a-row", 1, 1, 4);
         this.quotaMib = choices.number("quota-mib", 0, 0, 0, 0, 0, 6, 400, 100_000);
         this.calm = choices.level() == 0;
+        tasks.remove(cluster.isPrivate() ? Task.QUOTA : Task.REKEY);
+        if (cluster.isPrivate() && !choices.isOverridden("tasks")) {
+            tasks.add(Task.REKEY);
+        }
         if (faults.hasOneWriter()) {
             tasks.retainAll(List.of(Task.STATUS, Task.FSCK, Task.PACK, Task.DRAIN, Task.GROUP));
         }
@@ -98,7 +105,7 @@ public final class Administrator {
 
     /** Sets the quotas with which the run begins. */
     public void prepare() {
-        if (quotaMib > 0) {
+        if (quotaMib > 0 && !cluster.isPrivate()) {
             for (String holder : List.of("/d0", "--user 1000", "--user 1001")) {
                 cluster.require("quota set " + holder + " --size " + quotaMib + "M");
             }
@@ -136,14 +143,7 @@ public final class Administrator {
     public void run(Task task) {
         switch (task) {
             case STATUS -> cluster.keelfs("status");
-            case FSCK -> {
-                // It rightly reports the chunks that other tasks move.
-                if (tasks.contains(Task.DRAIN) || tasks.contains(Task.REPLICAS)) {
-                    cluster.keelfs("fsck");
-                } else {
-                    succeeds("fsck");
-                }
-            }
+            case FSCK -> checkInUse();
             case PACK ->
                     succeeds("pack run / --min-size 4K --parity 2+1" + any(List.of("", " --lz4")));
             case SNAPSHOT -> {
@@ -159,6 +159,7 @@ public final class Administrator {
                 String name = "g" + ++nameCount;
                 change(name, "group add " + name, "group list", listed(name));
             }
+            case REKEY -> succeeds("volume rekey " + SimulatedCluster.VOLUME);
             case DRAIN -> drain();
             case REPLICAS -> {
                 int replicas = random.nextInt(calm ? 1 : 3, cluster.nodes().size() + 1);
@@ -168,6 +169,26 @@ public final class Administrator {
                                 + " --yes --no-wait --replicas "
                                 + replicas);
             }
+        }
+    }
+
+    /**
+     * A write needs only a majority, so fsck may rightly find a replica that is behind. It also
+     * reports what faults and other tasks do.
+     */
+    private void checkInUse() {
+        SimulatedCluster.Finished fsck = cluster.keelfs("fsck");
+        if (calm && !tasks.contains(Task.DRAIN) && !tasks.contains(Task.REPLICAS)) {
+            List<String> findings =
+                    fsck.output().lines().filter(line -> line.startsWith("left")).toList();
+            journal.check(
+                    fsck.exitCode() == 0
+                            || (!findings.isEmpty()
+                                    && findings.stream()
+                                            .allMatch(
+                                                    line -> line.endsWith("has another version"))),
+                    "fsck has a finding on a healthy cluster",
+                    fsck::output);
         }
     }
 
