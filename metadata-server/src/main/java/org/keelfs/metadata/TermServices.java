@@ -90,10 +90,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Wires the services of one term. The server and the simulator of failovers both run this class. It
- * has no thread, file or socket of its own. Confined to the executor of its context.
+ * Wires the services of one term. It has no thread, file or socket of its own. Confined to the
+ * executor of its context.
  */
-public final class TermServices {
+final class TermServices {
     private static final Logger LOG = LoggerFactory.getLogger(TermServices.class);
 
     /**
@@ -337,10 +337,7 @@ public final class TermServices {
         return arrival;
     }
 
-    /**
-     * Adds fsck and the comparison of replicas. They block their threads, so the simulator has
-     * neither.
-     */
+    /** Adds fsck and the comparison of replicas, which block their threads. */
     void addFsck(Function<String, ExecutorService> threads) {
         var query = new ReplicaQuery(context.clock(), nodes, links, issuer);
         var repairs = new RowRepairs(log, context.executor(), context.clock(), leases);

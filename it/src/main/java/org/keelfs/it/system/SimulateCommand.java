@@ -44,7 +44,7 @@ import picocli.CommandLine.Parameters;
             "  scripts/simulate --protocol --help   the simulator of sectors",
             "",
             "Exit codes: 0 all runs have passed, 1 a run has failed, 2 bad arguments or an",
-            "unsupported JDK. docs/design/simulator.md explains the settings and checks."
+            "unsupported JDK. docs/SIMULATOR.md explains the settings and checks."
         })
 public final class SimulateCommand implements Callable<Integer> {
     private static final Pattern SEEDS = Pattern.compile("(\\d{1,18})(?:\\.\\.(\\d{1,18}))?");

@@ -10,7 +10,7 @@ import org.keelfs.model.InodeId;
  * blocks.
  */
 public interface AuditSink {
-    /** Records nothing: for the simulator and for tests of other subjects. */
+    /** Records nothing, for tests of other subjects. */
     AuditSink NONE =
             new AuditSink() {
                 @Override

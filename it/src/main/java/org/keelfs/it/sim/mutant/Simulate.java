@@ -3,120 +3,94 @@ package org.keelfs.it.sim.mutant;
 import java.io.PrintStream;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.it.sim.DeviceCounts;
 import org.keelfs.it.sim.SimPackCounts;
 import org.keelfs.it.sim.SimSnapshotCounts;
-import org.keelfs.it.sim.failover.FailoverCounts;
-import org.keelfs.it.sim.failover.FailoverOptions;
-import org.keelfs.it.sim.failover.FailoverRules;
-import org.keelfs.it.sim.failover.FailoverRun;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
 
-/**
- * Replays seeds: {@code scripts/simulate [--failover | --suspensions | --packs | --snapshots]
- * [--mutant NAME] SEED...}, or a range {@code FROM..TO}.
- */
-public final class Simulate {
-    private final boolean failover;
-    private final boolean suspensions;
-    private final @Nullable String variant;
-    private final PrintStream out;
-    private DeviceCounts onDevices = new DeviceCounts();
-    private SimPackCounts onPacks = new SimPackCounts();
-    private SimSnapshotCounts onSnapshots = new SimSnapshotCounts();
+/** The command {@code scripts/simulate --protocol}. */
+@Command(
+        name = "scripts/simulate --protocol",
+        description = "Runs the state machines that read and write sectors, with models of the processes around them. Exits with 1 if a seed fails.")
+public final class Simulate implements Callable<Integer> {
+    @Parameters(arity = "1..*", paramLabel = "SEED|FROM..TO", description = "The seeds to run.")
+    List<String> ranges = new ArrayList<>();
 
-    private Simulate(
-            boolean failover, boolean suspensions, @Nullable String variant, PrintStream out) {
-        this.failover = failover || suspensions;
-        this.suspensions = suspensions;
-        this.variant = variant;
-        this.out = out;
-    }
+    @Option(names = "--packs", description = "The clients also pack the chunk.")
+    boolean packs;
 
-    /** Exit code 1 when a seed fails. */
+    @Option(names = "--snapshots", description = "The volume gets snapshots.")
+    boolean snapshots;
+
+    @Option(names = "--mutant", paramLabel = "NAME", description = "Run a variant that is broken on purpose (docs/TESTING.md).")
+    @Nullable Mutant named;
+
+    @Option(names = {"-h", "--help"}, usageHelp = true, description = "Show this help.")
+    boolean help;
+
+    private final PrintStream out = System.out;
+
+    /** Ends the process with the command's exit code. */
     public static void main(String[] arguments) {
-        var seeds = new ArrayList<>(List.of(arguments));
-        boolean failover = seeds.remove("--failover");
-        boolean suspensions = seeds.remove("--suspensions");
-        boolean packs = seeds.remove("--packs");
-        String variant = packs ? Mutant.NONE_WITH_PACKS.name() : null;
-        if (seeds.remove("--snapshots")) {
-            variant =
-                    (packs ? Mutant.NONE_WITH_PACKS_AND_SNAPSHOTS : Mutant.NONE_WITH_SNAPSHOTS)
-                            .name();
-        }
-        if (seeds.size() > 1 && seeds.getFirst().equals("--mutant")) {
-            seeds.removeFirst();
-            variant = seeds.removeFirst();
-        }
-        var simulate = new Simulate(failover, suspensions, variant, System.out);
-        long failed = 0;
-        for (String seed : seeds) {
-            failed += simulate.play(seed);
-        }
-        System.exit(failed > 0 ? 1 : 0);
+        var command = new CommandLine(new Simulate());
+        command.setParameterExceptionHandler((e, _) -> refuse(String.valueOf(e.getMessage())));
+        System.exit(command.execute(arguments));
     }
 
-    /** A seed or a range of seeds; how many failed. */
-    private long play(String argument) {
-        int dots = argument.indexOf("..");
-        long from = Long.parseLong(dots < 0 ? argument : argument.substring(0, dots));
-        long to = dots < 0 ? from : Long.parseLong(argument.substring(dots + 2));
+    private static int refuse(String reason) {
+        System.err.println("simulate: " + reason + " (see scripts/simulate --protocol --help)");
+        return 2;
+    }
+
+    @Override
+    public Integer call() {
+        for (String range : ranges) {
+            if (!range.matches("\\d{1,18}(\\.\\.\\d{1,18})?")) {
+                return refuse("'" + range + "' is neither a seed nor FROM..TO");
+            }
+        }
+        return ranges.stream().mapToLong(this::play).sum() > 0 ? 1 : 0;
+    }
+
+    private Mutant mutant() {
+        if (named != null) {
+            return named;
+        } else if (snapshots) {
+            return packs ? Mutant.NONE_WITH_PACKS_AND_SNAPSHOTS : Mutant.NONE_WITH_SNAPSHOTS;
+        }
+        return packs ? Mutant.NONE_WITH_PACKS : Mutant.NONE;
+    }
+
+    /** Returns the number of seeds that have failed. Prints a single seed, and each failed one. */
+    private long play(String range) {
+        int dots = range.indexOf("..");
+        long from = Long.parseLong(dots < 0 ? range : range.substring(0, dots));
+        long to = dots < 0 ? from : Long.parseLong(range.substring(dots + 2));
         long failed = 0;
-        var counts = new FailoverCounts();
-        onPacks = new SimPackCounts();
-        onSnapshots = new SimSnapshotCounts();
-        onDevices = new DeviceCounts();
+        var onDevices = new DeviceCounts();
+        var onPacks = new SimPackCounts();
+        var onSnapshots = new SimSnapshotCounts();
         for (long seed = from; seed <= to; seed++) {
-            boolean passed =
-                    failover ? playFailover(seed, from == to, counts) : play(seed, from == to);
-            failed += passed ? 0 : 1;
+            var result = mutant().run(seed, from == to);
+            onDevices.add(result.counts());
+            onPacks.add(result.packCounts());
+            onSnapshots.add(result.snapshotCounts());
+            if (from == to || result.violation() != null) {
+                out.printf("seed %d: %s%n", seed, mutant().options(seed));
+                out.printf("events %d, hash %016x, answered %d%n", result.events(), result.hash(), result.answered());
+            }
+            if (result.violation() != null) {
+                failed++;
+                out.println(result.violation());
+                result.trace().forEach(out::println);
+            }
         }
-        out.printf(
-                "%s: %d failed; %s%n",
-                argument,
-                failed,
-                failover
-                        ? counts
-                        : onDevices + "; packs: " + onPacks + "; snapshots: " + onSnapshots);
+        out.printf("%s: %d failed; %s; packs: %s; snapshots: %s%n", range, failed, onDevices, onPacks, onSnapshots);
         return failed;
-    }
-
-    /** Returns whether the seed passed. Prints a single seed, and a failed one with its trace. */
-    private boolean play(long seed, boolean alone) {
-        Mutant mutant = variant == null ? Mutant.NONE : Mutant.valueOf(variant);
-        var result = mutant.run(seed, alone);
-        onDevices.add(result.counts());
-        onPacks.add(result.packCounts());
-        onSnapshots.add(result.snapshotCounts());
-        if (alone || result.violation() != null) {
-            out.printf("seed %d: %s%n", seed, mutant.options(seed));
-            out.printf(
-                    "events %d, hash %016x, answered %d%n",
-                    result.events(), result.hash(), result.answered());
-        }
-        if (result.violation() != null) {
-            out.println(result.violation());
-            result.trace().forEach(out::println);
-        }
-        return result.violation() == null;
-    }
-
-    private boolean playFailover(long seed, boolean alone, FailoverCounts counts) {
-        FailoverMutant mutant = variant == null ? null : FailoverMutant.valueOf(variant);
-        var plain = suspensions ? FailoverOptions.withSuspensions(seed) : FailoverOptions.of(seed);
-        var options = mutant == null ? plain : mutant.options(seed);
-        var rules = mutant == null ? new FailoverRules() : mutant.rules();
-        var result = FailoverRun.run(seed, options, rules, alone);
-        counts.add(result.counts());
-        if (alone) {
-            out.printf("seed %d: %s, hash %016x%n", seed, options, result.hash());
-        }
-        var violation = result.violation();
-        if (violation != null) {
-            result.trace().forEach(out::println);
-            out.printf("seed %d breaks %s: %s%n", seed, violation.promise(), violation.observed());
-        }
-        return violation == null;
     }
 }
