@@ -1,5 +1,7 @@
 package org.keelfs.metadata.raft;
 
+import org.apache.ratis.server.raftlog.segmented.LogSegmentPath;
+import org.keelfs.base.AtomicFile;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.Files;
@@ -136,6 +138,7 @@ public final class RaftMember implements AutoCloseable {
         vote = new VoteFile(storage, setup.onFatal());
         store = new CommittedStore(setup.database(), setup.budget());
         try {
+            syncLog(storage);
             requireWholeLog(file, storage);
             vote.recover();
             machine = new TableMachine(store, storage, new MachineEvents());
@@ -160,6 +163,18 @@ public final class RaftMember implements AutoCloseable {
         var _ =
                 watching.scheduleWithFixedDelay(
                         () -> watch(port), WATCH_MS, WATCH_MS, TimeUnit.MILLISECONDS);
+    }
+
+    /**
+     * After a kill, the last entries may be only in the page cache. Ratis reads them from there,
+     * and confirms them to the leader without a sync.
+     */
+    private static void syncLog(Path storage) throws IOException {
+        for (Path file : RaftSnapshot.children(storage.resolve("current"))) {
+            if (LogSegmentPath.matchLogSegment(file) != null) {
+                AtomicFile.fsync(file);
+            }
+        }
     }
 
     /** A member that has lost confirmed entries could elect a leader that lacks them too. */
