@@ -24,7 +24,7 @@ import org.keelfs.it.system.weave.WeavingException;
 
 /**
  * Runs simulations in a child JVM that has the woven classes, one after the other. The child is
- * replaced after a crash, and from time to time because killed processes leak pooled buffers. One
+ * replaced after a failure, and from time to time because killed processes leak pooled buffers. One
  * thread calls {@link #run}; any thread may close it.
  */
 public final class WorkerJvm implements AutoCloseable {
@@ -115,8 +115,11 @@ public final class WorkerJvm implements AutoCloseable {
                 line != null;
                 line = running.answers.readLine()) {
             if (line.startsWith(SimulatorWorker.REPORT)) {
-                return json.readValue(
-                        line.substring(SimulatorWorker.REPORT.length()), RunReport.class);
+                var report = json.readValue(line.substring(SimulatorWorker.REPORT.length()), RunReport.class);
+                if (!report.passed()) {
+                    stopChild(); // The failure may have damaged static state.
+                }
+                return report;
             } else if (line.startsWith(SimulatorWorker.REFUSAL)) {
                 throw new Choices.BadSetting(line.substring(SimulatorWorker.REFUSAL.length()));
             }

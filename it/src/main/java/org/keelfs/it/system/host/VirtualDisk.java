@@ -1,5 +1,6 @@
 package org.keelfs.it.system.host;
 
+import org.keelfs.it.system.jdk.JdkHooks;
 import static org.keelfs.it.system.host.VirtualTime.MS;
 import static org.keelfs.it.system.host.VirtualTime.US;
 
@@ -36,6 +37,9 @@ public final class VirtualDisk {
     /** The unit that a disk writes atomically. */
     private static final int SECTOR_BYTES = 512;
 
+    /** Linux has written a dirty page by then, with its default vm.dirty_expire_centisecs. */
+    private static final long WRITE_BACK_NS = 35 * VirtualTime.S;
+
     private final SeededScheduler scheduler;
     private final List<OpenChannel> channels = new ArrayList<>();
 
@@ -67,7 +71,7 @@ public final class VirtualDisk {
      * @param replaced the old bytes; shorter than the write if that has extended the file
      */
     private record UnsyncedWrite(
-            long number, long offset, long length, byte[] replaced, long oldSize) {}
+            long number, long atNs, long offset, long length, byte[] replaced, long oldSize) {}
 
     private record LogEnd(File file, long length) {}
 
@@ -112,7 +116,7 @@ public final class VirtualDisk {
         byte[] replaced = new byte[Math.clamp(size - offset, 0, (int) length)];
         file.content.seek(offset);
         file.content.readFully(replaced);
-        file.unsynced.add(new UnsyncedWrite(++writeCount, offset, length, replaced, size));
+        file.unsynced.add(new UnsyncedWrite(++writeCount, scheduler.nowNs(), offset, length, replaced, size));
     }
 
     /** Writes that arrive during a sync are not durable after it. */
@@ -136,6 +140,9 @@ public final class VirtualDisk {
     }
 
     private void awaitSync() {
+ if (JdkHooks.unscheduledDepth > 0) {
+ return;
+ }
         for (long waitedNs = 0; waitedNs < extraSyncNs; waitedNs += 20 * MS) {
             scheduler.stall(20 * MS);
         }
@@ -176,7 +183,8 @@ public final class VirtualDisk {
         SplittableRandom random = scheduler.random();
         try {
             for (WrittenFile file : files.values()) {
-                if (!file.unsynced.isEmpty()) {
+                file.unsynced.removeIf(write -> scheduler.nowNs() - write.atNs > WRITE_BACK_NS);
+ if (!file.unsynced.isEmpty()) {
                     loseWrites(file, random);
                 }
             }

@@ -230,7 +230,7 @@ final class ClassWeaver {
         private final String overload;
         private final boolean inJdk;
         private final boolean preemptible;
-        private final boolean isInitializer;
+        private final boolean unscheduled;
         private int points;
         private @Nullable Label begin;
 
@@ -240,12 +240,14 @@ final class ClassWeaver {
             this.overload = overload;
             this.inJdk = owner.startsWith("java/") || owner.startsWith("sun/");
             this.preemptible = Redirections.isPreemptible(owner);
-            this.isInitializer = !inJdk && method.methodName().equalsString("<clinit>");
+            // All processes share a class's monitor, so none may be stopped while it holds one.
+            boolean locksClass = preemptible && method.flags().has(AccessFlag.STATIC) && method.flags().has(AccessFlag.SYNCHRONIZED);
+            this.unscheduled = locksClass || (!inJdk && method.methodName().equalsString("<clinit>"));
         }
 
         @Override
         public void atStart(CodeBuilder code) {
-            if (isInitializer) {
+            if (unscheduled) {
                 addToUnscheduledDepth(code, 1);
                 begin = code.newBoundLabel();
             } else if (Redirections.TO_TWIN.contains(overload)) {
@@ -256,7 +258,7 @@ final class ClassWeaver {
 
         @Override
         public void atEnd(CodeBuilder code) {
-            if (isInitializer) {
+            if (unscheduled) {
                 Label handler = code.newBoundLabel();
                 addToUnscheduledDepth(code, -1);
                 code.athrow().exceptionCatchAll(Objects.requireNonNull(begin), handler, handler);
@@ -274,7 +276,7 @@ final class ClassWeaver {
                     code.with(lock);
                 }
                 case ReturnInstruction exit -> {
-                    if (isInitializer) {
+                    if (unscheduled) {
                         addToUnscheduledDepth(code, -1);
                     } else if (name.equals(Redirections.OPEN_CHANNEL)
                             && method.methodTypeSymbol().parameterType(1).equals(CD_String)) {

@@ -1,5 +1,6 @@
 package org.keelfs.it.system.weave;
 
+import java.lang.constant.ConstantDescs;
 import java.lang.constant.ClassDesc;
 import java.lang.constant.ConstantDesc;
 import java.util.Map;
@@ -65,7 +66,9 @@ final class Redirections {
                     host("org/keelfs/client/mount/Host.name", "hostName"),
                     host("org/keelfs/client/mount/Host.number", "hostNumber"),
                     host("org/apache/ratis/util/TimeoutExecutor.getInstance", "ratisTimer"),
-                    // The scheduler does the work of the JDK's unblocker thread.
+                    // The registry is static, and would keep killed servers for ever.
+ Map.entry("org/apache/ratis/util/JmxRegister.register", new Fixed(ConstantDescs.NULL)),
+ // The scheduler does the work of the JDK's unblocker thread.
                     Map.entry("java/lang/VirtualThread.unblockVirtualThreads", NOTHING),
                     Map.entry("java/util/stream/AbstractPipeline.isParallel", FALSE),
                     // This check makes a signature, which costs more than the rest of a start.
