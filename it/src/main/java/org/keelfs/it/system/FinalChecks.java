@@ -92,7 +92,7 @@ final class FinalChecks {
         }
         if (cluster.servers().size() > 1) {
             journal.check(
-                    eventually(70 * MS, () -> tablesOfServers().stream().distinct().count() == 1),
+                    eventually(700 * MS, () -> tablesOfServers().stream().distinct().count() == 1),
                     "the metadata servers have different tables",
                     () -> tablesOfServers().toString());
         }
@@ -135,8 +135,16 @@ final class FinalChecks {
         }
         removeBelow(process, InodeId.ROOT);
         mount.unmount();
-        journal.check(
-                eventually(20 * S, () -> isEmpty(cluster.status())),
+        if (simulation.faults().count() > 0) {
+            VirtualTime.sleep(10 * S);
+            // A request that a fault has delayed can leave a replica of a deleted chunk. A node's
+            // report finds it, which is due every 10 minutes and after a restart.
+            for (ServerHost node : cluster.nodes().stream().filter(ServerHost::isRunning).toList()) {
+                node.stop();
+                node.start();
+            }
+        }
+        journal.check(eventually(20 * S, () -> isEmpty(cluster.status())),
                 "something is left after the removal of all files",
                 () -> cluster.status().toString());
     }

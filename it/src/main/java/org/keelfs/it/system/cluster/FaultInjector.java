@@ -265,9 +265,10 @@ public final class FaultInjector {
             }
             case SLOW_DISK -> slowDown(host, VirtualTime.between(random, 20 * MS, 3 * S));
             case HUNG_DISK -> slowDown(host, Long.MAX_VALUE);
-            case FULL_DISK ->
-                    ((ServerHost) victim)
-                            .fillDisk(random.nextBoolean() ? 0 : random.nextLong(300 << 20));
+            case FULL_DISK -> {
+                cluster.expectError("not flushed"); // A snapshot fails, and the data stays dirty.
+                yield ((ServerHost) victim).fillDisk(random.nextBoolean() ? 0 : random.nextLong(300 << 20));
+            }
             case CLOCK_STEP -> {
                 long stepNs =
                         VirtualTime.between(random, S, 600 * S) * (random.nextBoolean() ? 1 : -1);

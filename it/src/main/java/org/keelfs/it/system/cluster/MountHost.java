@@ -1,5 +1,7 @@
 package org.keelfs.it.system.cluster;
 
+import java.util.HashMap;
+import java.util.Map;
 import static org.keelfs.it.system.host.VirtualTime.S;
 
 import java.lang.reflect.Constructor;
@@ -57,8 +59,8 @@ public final class MountHost implements ClusterMember {
     private final SplittableRandom random;
     private final Caller user;
 
-    /** The inodes on which a new process has been told of a loss since the last absence. */
-    private final Set<InodeId> reported = new HashSet<>();
+    /** When an fsync first reported a loss since the last absence, by inode. */
+    private final Map<InodeId, Long> reported = new HashMap<>();
 
     private Consumer<FailedCall> onPageLost = _ -> {};
     private @Nullable Mounted mounted;
@@ -208,9 +210,14 @@ public final class MountHost implements ClusterMember {
         return absences > 0 || returnedNs >= sinceNs;
     }
 
-    /** Whether a process that is younger than the last absence may be told of a loss once. */
-    public boolean mayReportLossOnce(InodeId inode) {
-        return hasBeenAbsent() && reported.add(inode);
+    /** Whether a loss may have hit this inode that no fsync had reported at this time. */
+    public boolean mayHaveUnreportedLoss(InodeId inode, long atNs) {
+        return hasBeenAbsent() && reported.getOrDefault(inode, Long.MAX_VALUE) > atNs;
+    }
+
+    /** Notes that an fsync has failed. */
+    public void onLossReported(InodeId inode) {
+        reported.putIfAbsent(inode, VirtualTime.now());
     }
 
     boolean mayLogError(VirtualHost logging, String format) {

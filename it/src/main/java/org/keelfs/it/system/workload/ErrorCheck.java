@@ -13,9 +13,6 @@ import org.keelfs.it.system.kernel.UserProcess;
 
 /** Ends the run when a call fails without an excuse. Each excuse is as narrow as the manual's. */
 final class ErrorCheck {
-    /** The requests with which any process may learn that a file has lost changes. */
-    private static final Set<String> REPORTING = Set.of("fsync", "fsyncdir");
-
     /** Mounts and servers learn of free space with their next heartbeats and renewals. */
     private static final long SPACE_NOTICE_NS = 15 * S;
 
@@ -60,13 +57,20 @@ final class ErrorCheck {
             case EDQUOT -> quotaIsTight;
             case ENOSPC -> faults.wasFullSince(beganNs - SPACE_NOTICE_NS);
             case ESTALE, ENOENT -> sawAbsence;
-            case EIO ->
-                    sawAbsence
-                            || (mayLose()
-                                    && REPORTING.contains(failure.request())
-                                    && mount.mayReportLossOnce(failure.inode()));
-            default -> false;
+            case EIO -> reportsEarlierLoss(mount, process, failure) || sawAbsence;
+default -> false;
         };
+    }
+
+    /** A file reports its loss to everybody who opens it before the first fsync has done so. */
+    private boolean reportsEarlierLoss(MountHost mount, UserProcess process, FailedCall failure) {
+        boolean isSync = failure.request().startsWith("fsync");
+        boolean reports = isSync || String.valueOf(failure.getMessage()).endsWith("write was lost");
+        boolean excused = reports && mayLose() && mount.mayHaveUnreportedLoss(failure.inode(), process.startedNs());
+        if (isSync) {
+            mount.onLossReported(failure.inode());
+        }
+        return excused;
     }
 
     /** Judges the failed write-back of a mapped page, which belongs to no process. */
