@@ -50,7 +50,7 @@ final class FinalChecks {
         simulation.applications().verify(fresh.kernel().startProcess());
         simulation.administrator().verify();
         checkServers();
-        cluster.require("audit verify");
+        checkAuditLog();
         if (simulation.administrator().hasBackup()) {
             fresh.unmount();
             simulation.administrator().restoreBackup(fresh);
@@ -83,6 +83,19 @@ final class FinalChecks {
                 collect(process, entry.inode(), found);
             }
         }
+    }
+
+    /** A restore rightly leaves findings about the entries that it has lost, but no others. */
+    private void checkAuditLog() {
+        if (journal.count("$ keelfs metadata restore") == 0) {
+            cluster.require("audit verify");
+            return;
+        }
+        String report = cluster.keelfs("audit verify").output();
+        journal.check(
+                report.matches("(restore: .*\n)+\\d+ entries since .*\n"),
+                "the audit log is wrong after a restore",
+                () -> report);
     }
 
     /** Replicas may still be moving, so fsck gets some time. */
