@@ -8,6 +8,7 @@ import java.util.SplittableRandom;
 import org.keelfs.it.system.cluster.ClusterFiles;
 import org.keelfs.it.system.cluster.FaultInjector;
 import org.keelfs.it.system.cluster.FaultInjector.Injected;
+import org.keelfs.it.system.cluster.MountHost;
 import org.keelfs.it.system.cluster.SimulatedCluster;
 import org.keelfs.it.system.host.Choices;
 import org.keelfs.it.system.host.Journal;
@@ -35,6 +36,9 @@ public final class Simulation {
 
     private static final int SLICES = 3;
 
+    /** The rest of a round's calls rarely takes longer. */
+    private static final long AIM_LIMIT_NS = 3 * S;
+
     private final Journal journal;
     private final SimulatedCluster cluster;
     private final FaultInjector faults;
@@ -44,6 +48,10 @@ public final class Simulation {
     private final SplittableRandom random;
     private final int rounds;
     private final boolean overlapping;
+
+    /** Whether faults wait for a critical moment of a locking application, and hit its host. */
+    private final boolean aimed;
+
     private final int preemptionSpacing;
     private final long preemptionNs;
 
@@ -62,6 +70,7 @@ public final class Simulation {
         this.random = choices.random("rounds");
         this.rounds = choices.within("rounds", 0, 1_000, 6);
         this.overlapping = choices.flag("two-faults", choices.level() == 0 ? 0 : 40);
+        this.aimed = choices.flag("aimed", choices.level() == 2 ? 70 : 0);
         this.preemptionSpacing = choices.number("preemption-spacing", 0, 8, 64, 64);
         this.preemptionNs = choices.number("preemption-us", 100, 2_000, 20_000) * US;
         choices.requireAllOverridesUsed();
@@ -136,13 +145,14 @@ public final class Simulation {
         }
     }
 
-    /** Half of the faults outlast the lease term of 10 s, or nearly do. */
+    /** Half of the faults outlast the lease term of 10 s, or nearly do; so do all aimed ones. */
     private void injectFault() {
+        MountHost aim = aimed ? applications.awaitCriticalMoment(AIM_LIMIT_NS) : null;
         long durationNs =
-                random.nextBoolean()
+                aim == null && random.nextBoolean()
                         ? VirtualTime.between(random, 10 * MS, 10 * S)
                         : random.nextLong(8 * S, 40 * S);
-        try (Injected fault = faults.beginRandom()) {
+        try (Injected fault = faults.beginRandom(aim)) {
             for (int i = 0; fault != null && i < SLICES; i++) {
                 VirtualTime.sleep(durationNs / SLICES);
                 applications.allow(CALLS_PER_SLICE);

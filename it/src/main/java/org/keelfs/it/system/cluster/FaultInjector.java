@@ -39,6 +39,7 @@ public final class FaultInjector {
         private final List<Runnable> repairs = new ArrayList<>();
         private final List<MountHost> absent = new ArrayList<>();
         private final FaultKind kind;
+        private final long beganNs = VirtualTime.now();
 
         private Injected(FaultKind kind, List<? extends ClusterMember> victims) {
             this.kind = kind;
@@ -111,14 +112,29 @@ public final class FaultInjector {
         return active.isEmpty() ? lastEndNs : VirtualTime.now();
     }
 
+    /** Whether each fault since this time has begun after it, is in progress, and hits a mount. */
+    public boolean hasOnlyNewFaultsOfMountsSince(long sinceNs) {
+        return lastEndNs < sinceNs
+                && !wasFullSince(0)
+                && active.stream()
+                        .allMatch(
+                                each ->
+                                        each.beganNs >= sinceNs
+                                                && each.victims.getFirst() instanceof MountHost);
+    }
+
     /** Whether a disk has been full at some moment since this time. */
     public boolean wasFullSince(long sinceNs) {
         return lastFullNs >= sinceNs
                 || active.stream().anyMatch(each -> each.kind == FaultKind.FULL_DISK);
     }
 
-    /** Begins one of this seed's faults. Returns null if none fits those in progress. */
-    public @Nullable Injected beginRandom() {
+    /**
+     * Begins one of this seed's faults. Returns null if none fits those in progress.
+     *
+     * @param mount the victim if the fault hits a mount; null for any
+     */
+    public @Nullable Injected beginRandom(@Nullable MountHost mount) {
         for (int attempt = 0; attempt < 50 && !kinds.isEmpty() && !targets.isEmpty(); attempt++) {
             FaultKind kind = any(kinds);
             Target target = any(targets);
@@ -130,7 +146,7 @@ public final class FaultInjector {
                         case ALL_SERVERS ->
                                 Stream.concat(cluster.servers().stream(), cluster.nodes().stream())
                                         .toList();
-                        case MOUNT -> List.of(any(cluster.mounts()));
+                        case MOUNT -> List.of(mount != null ? mount : any(cluster.mounts()));
                     };
             if (isPossible(kind, target) && isAllowed(kind, victims)) {
                 return begin(kind, victims);

@@ -8,6 +8,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.it.system.cluster.FaultInjector;
 import org.keelfs.it.system.cluster.MountHost;
 import org.keelfs.it.system.cluster.SimulatedCluster;
@@ -33,6 +34,7 @@ public final class Applications {
     private final SectorHistory sectors;
     private final List<LockingApplication> locking = new ArrayList<>();
     private final List<Locking> lockKinds;
+    private final FaultTrigger trigger;
 
     /** A kind of step is listed as often as it is likely. */
     private final List<Operation> operations = new ArrayList<>();
@@ -79,6 +81,7 @@ public final class Applications {
         this.errors = new ErrorCheck(journal, faults, killsOneIn > 0);
         this.sectors = new SectorHistory(journal, random.split());
         this.lockKinds = choices.subset("locks", Locking.class, List.of(Locking.values()), 100);
+        this.trigger = new FaultTrigger(choices.random("trigger"));
         chooseOperations(choices, mayLose);
     }
 
@@ -122,7 +125,8 @@ public final class Applications {
                 operations.contains(Operation.APPLICATION) && !lockKinds.isEmpty() && i < 2;
                 i++) {
             locking.add(
-                    new LockingApplication(journal, random.split(), lockKinds, process, "app" + i));
+                    new LockingApplication(
+                            journal, faults, trigger, random.split(), lockKinds, process, "app" + i));
         }
         if (operations.contains(Operation.SECTOR)) {
             sectors.createFile(process);
@@ -164,6 +168,14 @@ public final class Applications {
     public boolean awaitBudget(int callsLeft, long limitNs) {
         return VirtualTime.await(
                 limitNs, () -> runningCount == 0 || callsAllowed - journal.calls() <= callsLeft);
+    }
+
+    /**
+     * Waits until a locking application is at a moment at which the loss of a host endangers an
+     * update, and returns that host. Returns null if that does not happen within the limit.
+     */
+    public @Nullable MountHost awaitCriticalMoment(long limitNs) {
+        return locking.isEmpty() ? null : trigger.await(limitNs);
     }
 
     /** Returns false when the program is to end. */
@@ -277,7 +289,7 @@ public final class Applications {
                 case DEVICE -> sectors.useDevice(mount, process);
                 case APPLICATION -> {
                     if (!locking.isEmpty()) {
-                        any(locking).update(process);
+                        any(locking).update(mount, process);
                     }
                 }
                 case READ_FROZEN -> {

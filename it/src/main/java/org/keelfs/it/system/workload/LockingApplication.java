@@ -5,15 +5,19 @@ import static org.keelfs.client.api.OpenFlags.READ_ONLY;
 import static org.keelfs.client.api.OpenFlags.READ_WRITE;
 import static org.keelfs.client.api.OpenFlags.WRITE_ONLY;
 import static org.keelfs.it.system.host.VirtualTime.MS;
+import static org.keelfs.it.system.host.VirtualTime.S;
 import static org.keelfs.it.system.host.VirtualTime.US;
 import static org.keelfs.it.system.kernel.KernelModel.PAGE_BYTES;
 
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
 import java.util.SplittableRandom;
 import org.keelfs.base.Errno;
 import org.keelfs.client.api.FileLock;
+import org.keelfs.it.system.cluster.FaultInjector;
+import org.keelfs.it.system.cluster.MountHost;
 import org.keelfs.it.system.host.IntervalLock;
 import org.keelfs.it.system.host.IntervalLock.Held;
 import org.keelfs.it.system.host.Journal;
@@ -21,6 +25,7 @@ import org.keelfs.it.system.host.VirtualTime;
 import org.keelfs.it.system.kernel.Descriptor;
 import org.keelfs.it.system.kernel.FailedCall;
 import org.keelfs.it.system.kernel.UserProcess;
+import org.keelfs.it.system.workload.FaultTrigger.Moment;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
@@ -32,6 +37,9 @@ import org.keelfs.model.Name;
  * docs/operations/pauses.md: <b>an update that was acknowledged after fsync is never lost</b>,
  * whichever host disappears at whichever step. In particular, a host that returns must not replace
  * the file with a copy that it has read under a lock that it has lost since.
+ *
+ * <p>A mount stores what was written under a file lock before the lock passes to another host. So
+ * an update without fsync counts as acknowledged too, once another host has got the lock in order.
  */
 final class LockingApplication {
     /** How the instances exclude each other. */
@@ -46,15 +54,24 @@ final class LockingApplication {
         }
     }
 
+    /** An update under a file lock that has not been synced. */
+    private record Unsynced(int bit, MountHost mount, long beganNs) {}
+
+    /** No lock is broken or given up sooner than 8 s after the start of a mount's fault. */
+    private static final long ORDERLY_HAND_OVER_NS = 5 * S;
+
     private static final Name LOCK = Name.of("lock");
     private static final Name STATE = Name.of("state");
 
     private final Journal journal;
+    private final FaultInjector faults;
+    private final FaultTrigger trigger;
     private final SplittableRandom random;
     private final Locking locking;
     private final boolean byRename;
     private final InodeId directory;
     private final BitSet acknowledged = new BitSet();
+    private final List<Unsynced> unsynced = new ArrayList<>();
 
     /** Shared by the updates, and exclusive for the removal of a stale lock. */
     private final IntervalLock running = new IntervalLock();
@@ -65,11 +82,15 @@ final class LockingApplication {
     /** Creates the application's directory, with a random kind of lock and of update. */
     LockingApplication(
             Journal journal,
+            FaultInjector faults,
+            FaultTrigger trigger,
             SplittableRandom random,
             List<Locking> kinds,
             UserProcess process,
             String name) {
         this.journal = journal;
+        this.faults = faults;
+        this.trigger = trigger;
         this.random = random;
         this.locking = kinds.get(random.nextInt(kinds.size()));
         this.byRename = random.nextBoolean();
@@ -85,15 +106,15 @@ final class LockingApplication {
     }
 
     /** Makes one update, unless another instance has the lock by name. */
-    void update(UserProcess process) {
+    void update(MountHost mount, UserProcess process) {
         boolean locked;
         try (Held _ = running.lock(false)) {
             runningCount++;
             try {
                 locked =
                         locking.isByName()
-                                ? updateUnderName(process)
-                                : updateUnderFileLock(process);
+                                ? updateUnderName(mount, process)
+                                : updateUnderFileLock(mount, process);
             } finally {
                 runningCount--;
             }
@@ -103,11 +124,12 @@ final class LockingApplication {
         }
     }
 
-    private boolean updateUnderFileLock(UserProcess process) {
+    private boolean updateUnderFileLock(MountHost mount, UserProcess process) {
         boolean flock = locking == Locking.FLOCK;
         try (Descriptor lock = process.open(directory, LOCK, READ_WRITE)) {
             lock.lock(flock, FileLock.Type.EXCLUSIVE, true);
-            updateInSomeProcess(process);
+            acknowledgeHandedOver(mount);
+            updateInSomeProcess(mount, process);
             if (random.nextBoolean()) {
                 lock.lock(flock, FileLock.Type.UNLOCK, false);
             }
@@ -115,7 +137,22 @@ final class LockingApplication {
         return true;
     }
 
-    private boolean updateUnderName(UserProcess process) {
+    /** The new holder must see the unsynced updates of other hosts, unless it broke their lock. */
+    private void acknowledgeHandedOver(MountHost holder) {
+        List<Unsynced> ofOthers =
+                unsynced.stream().filter(update -> !update.mount.equals(holder)).toList();
+        unsynced.removeAll(ofOthers);
+        for (Unsynced update : ofOthers) {
+            if (VirtualTime.now() - update.beganNs < ORDERLY_HAND_OVER_NS
+                    && faults.hasOnlyNewFaultsOfMountsSince(update.beganNs)) {
+                journal.add("update " + update.bit + " in " + directory + " is handed over");
+                acknowledged.set(update.bit);
+                trigger.onMoment(Moment.HANDED_OVER, update.mount);
+            }
+        }
+    }
+
+    private boolean updateUnderName(MountHost mount, UserProcess process) {
         boolean isDirectory = locking == Locking.LOCK_DIRECTORY;
         try {
             if (isDirectory) {
@@ -129,7 +166,7 @@ final class LockingApplication {
             }
             return false;
         }
-        updateInSomeProcess(process);
+        updateInSomeProcess(mount, process);
         process.remove(directory, LOCK, isDirectory);
         return true;
     }
@@ -144,24 +181,27 @@ final class LockingApplication {
     }
 
     /** Some applications leave the work to a child, which may start a new session as sudo does. */
-    private void updateInSomeProcess(UserProcess holder) {
+    private void updateInSomeProcess(MountHost mount, UserProcess holder) {
         if (random.nextBoolean()) {
-            readAndWrite(holder);
+            readAndWrite(mount, holder);
             return;
         }
         UserProcess child = holder.fork(random.nextBoolean());
         try {
-            readAndWrite(child);
+            readAndWrite(mount, child);
         } finally {
             child.exit();
         }
     }
 
-    private void readAndWrite(UserProcess process) {
+    private void readAndWrite(MountHost mount, UserProcess process) {
+        long beganNs = VirtualTime.now();
+        boolean wasPresent = !mount.wasAbsentSince(beganNs);
         var required = (BitSet) acknowledged.clone();
         BitSet bits = read(process);
         int own = updateCount++ % (PAGE_BYTES * Byte.SIZE);
         bits.set(own);
+        trigger.onMoment(Moment.READ, mount);
         VirtualTime.sleep(VirtualTime.between(random, 10 * US, 200 * MS));
         byte[] bytes = Arrays.copyOf(bits.toByteArray(), PAGE_BYTES);
         // An unlock stores what was written under a file lock, but not under a lock by name.
@@ -172,6 +212,7 @@ final class LockingApplication {
                 file.write(0, bytes, true);
                 file.fsync(false);
             }
+            trigger.onMoment(Moment.WRITTEN, mount);
             process.rename(directory, temporary, directory, STATE, 0);
             if (syncs) {
                 process.fsyncDirectory(directory);
@@ -179,6 +220,7 @@ final class LockingApplication {
         } else {
             try (Descriptor file = process.open(directory, STATE, WRITE_ONLY)) {
                 file.write(0, bytes, false);
+                trigger.onMoment(Moment.WRITTEN, mount);
                 if (syncs) {
                     file.fsync(false);
                 }
@@ -188,6 +230,8 @@ final class LockingApplication {
             journal.add("update " + own + " in " + directory + " is acknowledged");
             requireAll(required, bits);
             acknowledged.set(own);
+        } else if (wasPresent) {
+            unsynced.add(new Unsynced(own, mount, beganNs));
         }
     }
 
