@@ -172,7 +172,8 @@ final class GroupMembership implements AutoCloseable {
             MemberFile member = file;
             Started running = started;
             if (member == null || running == null || member.stage() == MemberFile.Stage.JOINING) {
-                if (running != null && running.raft.isRemoved()) {
+                if (running != null
+                        && (running.raft.isRemoved() || running.raft.hasStoppedOutsideGroup())) {
                     throw new IOException(
                             "the group has given up adding this server; start it again");
                 }
@@ -233,12 +234,15 @@ final class GroupMembership implements AutoCloseable {
             appliedEntries = raft.appliedEntries();
             ledNs = System.nanoTime();
         }
-        if (raft.isRemoved()
-                || (System.nanoTime() - ledNs > LEADERLESS_NS && isLeftOut(leader, raft))) {
+        boolean stopped = raft.hasStoppedOutsideGroup();
+        boolean leaderless = stopped || System.nanoTime() - ledNs > LEADERLESS_NS;
+        if (raft.isRemoved() || (leaderless && isLeftOut(leader, raft))) {
             store(member.at(MemberFile.Stage.REMOVED));
             LOG.info("{} was removed from the metadata servers", config.name());
             thread.shutdown();
             removed.complete(null);
+        } else if (stopped) {
+            throw new IOException("Raft has stopped");
         }
     }
 

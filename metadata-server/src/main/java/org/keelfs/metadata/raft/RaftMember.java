@@ -358,6 +358,16 @@ public final class RaftMember implements AutoCloseable {
         return link.isRemoved();
     }
 
+    /**
+     * Whether Raft has stopped, and the newest members in the log do not include this server. Ratis
+     * stops such a server at its next election timeout, without asking any leader.
+     */
+    public boolean hasStoppedOutsideGroup() {
+        return !division.getInfo().isAlive()
+                && division.getRaftConf().getCurrentPeers().stream()
+                        .noneMatch(peer -> peer.getId().equals(division.getId()));
+    }
+
     /** Whether this server leaves the leadership to others: {@link SlowLeaderDetector}. */
     public boolean isSilent() {
         return link.isSilent();
@@ -510,7 +520,7 @@ public final class RaftMember implements AutoCloseable {
     /** Does what is due, about ten times a second. */
     public void tick() throws IOException {
         DivisionInfo info = division.getInfo();
-        if (!info.isAlive() && !link.isRemoved()) {
+        if (!info.isAlive() && !link.isRemoved() && !hasStoppedOutsideGroup()) {
             throw new IOException("Raft has stopped");
         }
         RatisLog own = log;
