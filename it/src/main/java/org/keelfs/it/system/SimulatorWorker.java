@@ -11,6 +11,7 @@ import ch.qos.logback.core.UnsynchronizedAppenderBase;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.InputStreamReader;
 import java.io.OutputStream;
 import java.io.PrintStream;
@@ -70,6 +71,7 @@ final class SimulatorWorker {
         PrintStream out = System.out;
         Path scratch = Path.of(arguments[0]);
         try (var orders = new BufferedReader(new InputStreamReader(System.in, UTF_8))) {
+            System.setIn(InputStream.nullInputStream()); // For commands that ask a question.
             var worker = new SimulatorWorker(scratch);
             for (String line = orders.readLine(); line != null; line = orders.readLine()) {
                 worker.serve(line);

@@ -19,7 +19,7 @@ import org.keelfs.security.tls.Role;
 /** The directory of a simulated cluster, laid out as {@code scripts/up} does it. */
 public final class ClusterFiles {
     static final int SERVERS_MAX = 5;
-    static final int NODES_MAX = 6;
+    static final int NODES_MAX = 7;
 
     /** XDG_CONFIG_HOME, where a login keeps its files, in the scratch directory. */
     public static final String HOME = "run/home";

@@ -59,6 +59,16 @@ public final class HostCalls {
         return hostName().hashCode();
     }
 
+    public static int read(FileChannel file, ByteBuffer target) throws IOException {
+        disk().beforeRead();
+        return file.read(target);
+    }
+
+    public static int read(FileChannel file, ByteBuffer target, long offset) throws IOException {
+        disk().beforeRead();
+        return file.read(target, offset);
+    }
+
     public static int write(FileChannel file, ByteBuffer source) throws IOException {
         disk().beforeWrite(file, file.position(), source.remaining());
         return file.write(source);

@@ -52,6 +52,7 @@ public final class VirtualDisk {
     private long writeCount;
     private long typicalSyncNs = 200 * US;
     private long extraSyncNs;
+    private boolean readsHang;
     private long freeBytes = PLENTY_BYTES;
 
     private static final class OpenChannel {
@@ -89,6 +90,11 @@ public final class VirtualDisk {
         extraSyncNs = durationNs;
     }
 
+    /** Makes reads hang, except those of RocksDB, or lets them go on. */
+    public void setReadsHang(boolean hang) {
+        readsHang = hang;
+    }
+
     /** Sets the free space. Writes that need more fail with ENOSPC, except those of RocksDB. */
     public void setFreeBytes(long bytes) {
         freeBytes = bytes;
@@ -101,6 +107,12 @@ public final class VirtualDisk {
     void onOpened(FileChannel channel, String path) {
         channels.removeIf(each -> !each.channel.isOpen());
         channels.add(new OpenChannel(channel, path));
+    }
+
+    void beforeRead() {
+        while (readsHang) {
+            scheduler.stall(20 * MS);
+        }
     }
 
     void beforeWrite(FileChannel channel, long offset, long length) throws IOException {

@@ -81,6 +81,7 @@ final class Redirections {
     /** Calls from outside the JDK that go to the method of the same name in {@code HostCalls}. */
     static final Set<String> CALLS =
             Set.of(
+                    "java/nio/channels/FileChannel.read",
                     "java/nio/channels/FileChannel.write",
                     "java/nio/channels/FileChannel.force",
                     "org/rocksdb/RocksDB.syncWal",
