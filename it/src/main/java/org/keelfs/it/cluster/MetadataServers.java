@@ -5,7 +5,6 @@ import com.google.protobuf.Parser;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -27,7 +26,6 @@ import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcTransport;
-import org.keelfs.schema.NodeRow;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
 import org.keelfs.wire.proto.MetadataProto.FindLeaderRequest;
@@ -149,26 +147,6 @@ public final class MetadataServers {
     /** The status, from the leader. */
     public StatusReply status() {
         return await("the status", () -> findLeader().flatMap(leader -> status(leader.name())));
-    }
-
-    /**
-     * Waits until the leader has committed that no node needs a comparison. The status says so a
-     * tick earlier.
-     */
-    public void awaitNoComparisonOnRecord() {
-        Path store = cluster.data(leader()).resolve("store");
-        Cluster.await(
-                TIMEOUT,
-                "the rows of the nodes",
-                () -> {
-                    try {
-                        List<NodeRow> nodes = TableDigest.nodes(store);
-                        return !nodes.isEmpty()
-                                && nodes.stream().noneMatch(node -> node.comparison().due());
-                    } catch (RocksDBException _) {
-                        return false; // A compaction may remove a file during the read.
-                    }
-                });
     }
 
     private static boolean hasCaughtUp(MemberStatus member) {

@@ -22,7 +22,7 @@ final class RequirementsTest {
     private static final List<String> MODULES =
             List.of("common", "fuse-client", "it", "metadata-server", "storage-node");
     private static final Pattern TEST_METHOD =
-            Pattern.compile("(?s)@(?:Test|ParameterizedTest)\\b.*?\\bvoid (\\w+)\\(");
+            Pattern.compile("(?s)@(?:Test|ParameterizedTest|Scene)\\b.*?\\bvoid (\\w+)\\(");
     private static final Pattern OPTION = Pattern.compile("(--[a-z-]+)");
     private static final Pattern PROGRAM = Pattern.compile("-cp \\S+ (org\\.keelfs\\.it[\\w.]+)");
 

@@ -26,7 +26,10 @@ import org.keelfs.it.cluster.MetadataServers;
 import org.keelfs.it.cluster.Shell;
 import org.keelfs.it.cluster.Tags;
 
-/** Metadata servers are added and removed while programs work. */
+/**
+ * How {@code up} and {@code down} treat metadata servers that are added, removed or wiped. {@code
+ * MembershipScenesTest} makes such changes beside programs, in the simulator.
+ */
 @Tag(Tags.FAULTS)
 @Timeout(value = 400, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 final class ChangingMembersTest {
@@ -40,40 +43,29 @@ final class ChangingMembersTest {
                 .metadata(servers)
                 .nodes(1)
                 .replicas(1)
-                .mounts(2)
                 .start(directory.resolve("run"));
     }
 
     @Test
-    void aGroupGrowsFromOneToFiveAndShrinksToOne() throws IOException {
+    void upGrowsAGroupAndStartsWhatIsLeftOfIt() {
         try (Cluster cluster = start(1)) {
             MetadataServers servers = cluster.servers();
-            try (var programs = SteadyPrograms.start(cluster, "work")) {
-                for (int count : List.of(3, 5)) {
-                    cluster.up("--metadata", Integer.toString(count));
-                    assertEquals(count, servers.members().size());
-                    programs.awaitProgress();
-                }
-                Shell.Result fewer = cluster.tryUp("--metadata", "3");
-                assertEquals(ExitCode.USAGE, fewer.exitCode(), fewer::toString);
-                assertTrue(fewer.errors().matches(".*keelfs metadata remove.*\n"), fewer::toString);
+            cluster.shell("echo kept > file; sync file", SHELL).orThrow();
+            cluster.up("--metadata", "3");
+            assertEquals(3, servers.members().size());
+            Shell.Result fewer = cluster.tryUp("--metadata", "1");
+            assertEquals(ExitCode.USAGE, fewer.exitCode(), fewer::toString);
+            assertTrue(fewer.errors().matches(".*keelfs metadata remove.*\n"), fewer::toString);
 
-                // The first server goes first: all other configurations name only this one.
-                remove(cluster, "metadata1");
-                programs.awaitProgress();
-                remove(cluster, servers.followers().getFirst());
-                for (int i = 0; i < 2; i++) {
-                    programs.awaitProgress();
-                    remove(cluster, servers.leader());
-                }
-                programs.finish();
-            }
+            // The first server goes first: all other configurations name only this one.
+            remove(cluster, "metadata1");
+            remove(cluster, servers.leader());
             List<String> last = servers.members();
             assertEquals(1, last.size());
             cluster.down();
             cluster.up();
             assertEquals(last, running(cluster));
-            assertEquals("1.0\n", cluster.shell("cat work/files/1.0", SHELL).orThrow());
+            assertEquals("kept\n", cluster.shell("cat file", SHELL).orThrow());
         }
     }
 
@@ -90,9 +82,8 @@ final class ChangingMembersTest {
     }
 
     @Test
-    void aWipedServerIsANewMember() throws IOException {
-        try (Cluster cluster = start(3);
-                var programs = SteadyPrograms.start(cluster, "work")) {
+    void upRefusesAWipedServerUntilItIsRemoved() {
+        try (Cluster cluster = start(3)) {
             MetadataServers servers = cluster.servers();
             String wiped = servers.leader();
             cluster.kill9(wiped);
@@ -109,17 +100,6 @@ final class ChangingMembersTest {
             remove(cluster, wiped);
             cluster.up();
             assertEquals(List.of("metadata1", "metadata2", "metadata3"), servers.members());
-            servers.awaitCaughtUp();
-
-            // Now each commit needs the new member.
-            String other =
-                    servers.members().stream()
-                            .filter(name -> !name.equals(wiped))
-                            .findFirst()
-                            .orElseThrow();
-            cluster.kill9(other);
-            programs.finish();
-            servers.start(other);
             servers.assertEqualTables();
         }
     }

@@ -134,7 +134,7 @@ final class SteadyPrograms implements AutoCloseable {
     }
 
     /** Waits until both programs have done some more rounds. Fails if a call has failed. */
-    void awaitProgress() {
+    private void awaitProgress() {
         List<Integer> before = rounds();
         Cluster.await(
                 TIMEOUT,
