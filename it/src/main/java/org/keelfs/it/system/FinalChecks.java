@@ -152,12 +152,14 @@ final class FinalChecks {
             VirtualTime.sleep(10 * S);
             // A request that a fault has delayed can leave a replica of a deleted chunk. A node's
             // report finds it, which is due every 10 minutes and after a restart.
-            for (ServerHost node : cluster.nodes().stream().filter(ServerHost::isRunning).toList()) {
+            for (ServerHost node :
+                    cluster.nodes().stream().filter(ServerHost::isRunning).toList()) {
                 node.stop();
                 node.start();
             }
         }
-        journal.check(eventually(20 * S, () -> isEmpty(cluster.status())),
+        journal.check(
+                eventually(20 * S, () -> isEmpty(cluster.status())),
                 "something is left after the removal of all files",
                 () -> cluster.status().toString());
     }

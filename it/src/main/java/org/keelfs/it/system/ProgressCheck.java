@@ -25,8 +25,8 @@ final class ProgressCheck implements Runnable {
     private static final long SILENCE_LIMIT_NS = 1_000 * S;
 
     /**
-     * A known bug (docs/operations/quotas.md): calls take a quota's turn and a lease in opposite orders, and
-     * wait until the turn's timeout.
+     * A known bug (docs/operations/quotas.md): calls take a quota's turn and a lease in opposite
+     * orders, and wait until the turn's timeout.
      */
     private static final String KNOWN_STALL = "QuotaTurn";
 

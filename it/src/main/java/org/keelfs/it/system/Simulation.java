@@ -8,6 +8,7 @@ import java.util.SplittableRandom;
 import org.keelfs.it.system.cluster.ClusterFiles;
 import org.keelfs.it.system.cluster.FaultInjector;
 import org.keelfs.it.system.cluster.FaultInjector.Injected;
+import org.keelfs.it.system.cluster.FaultKind;
 import org.keelfs.it.system.cluster.MountHost;
 import org.keelfs.it.system.cluster.SimulatedCluster;
 import org.keelfs.it.system.host.Choices;
@@ -52,6 +53,7 @@ public final class Simulation {
     /** Whether faults wait for a critical moment of a locking application, and hit its host. */
     private final boolean aimed;
 
+    private final int restartsPerRound;
     private final int preemptionSpacing;
     private final long preemptionNs;
 
@@ -71,6 +73,9 @@ public final class Simulation {
         this.rounds = choices.within("rounds", 0, 1_000, 6);
         this.overlapping = choices.flag("two-faults", choices.level() == 0 ? 0 : 40);
         this.aimed = choices.flag("aimed", choices.level() == 2 ? 70 : 0);
+        boolean restarts =
+                choices.level() == 1 && choices.isNarrow() && cluster.servers().size() == 1;
+        this.restartsPerRound = choices.within("restarts", 0, 100, 0, restarts ? 4 : 0);
         this.preemptionSpacing = choices.number("preemption-spacing", 0, 8, 64, 64);
         this.preemptionNs = choices.number("preemption-us", 100, 2_000, 20_000) * US;
         choices.requireAllOverridesUsed();
@@ -100,6 +105,7 @@ public final class Simulation {
     void run(Script script) {
         try {
             Thread.startVirtualThread(new ProgressCheck(this));
+            Thread.startVirtualThread(new LeaseAgreement(this));
             cluster.start();
             applications.prepare();
             administrator.prepare();
@@ -133,8 +139,21 @@ public final class Simulation {
             }
             injectFault();
             second.join();
+            restartRepeatedly();
             applications.awaitBudget(0, Long.MAX_VALUE);
             VirtualTime.sleep(VirtualTime.between(random, MS, 15 * S));
+        }
+    }
+
+    /** The races of a reclaim need many restarts in the middle of calls, but no long ones. */
+    private void restartRepeatedly() {
+        for (int i = 0; i < restartsPerRound; i++) {
+            applications.allow(CALLS_PER_SLICE);
+            applications.awaitBudget(random.nextInt(CALLS_PER_SLICE), 30 * S);
+            applications.allow(CALLS_PER_SLICE);
+            try (Injected _ = faults.begin(FaultKind.KILL, cluster.leader())) {
+                VirtualTime.sleep(VirtualTime.between(random, MS, S));
+            }
         }
     }
 

@@ -115,7 +115,9 @@ public final class WorkerJvm implements AutoCloseable {
                 line != null;
                 line = running.answers.readLine()) {
             if (line.startsWith(SimulatorWorker.REPORT)) {
-                var report = json.readValue(line.substring(SimulatorWorker.REPORT.length()), RunReport.class);
+                var report =
+                        json.readValue(
+                                line.substring(SimulatorWorker.REPORT.length()), RunReport.class);
                 if (!report.passed()) {
                     stopChild(); // The failure may have damaged static state.
                 }

@@ -124,7 +124,8 @@ final class HealingScenesTest {
             assertTrue(status.output().matches("(?s).*" + node + " [^\\n]* lost .*"));
 
             String number =
-                    cluster.require("node list").replaceAll("(?s).*\\n(\\d+) +" + node + " .*", "$1");
+                    cluster.require("node list")
+                            .replaceAll("(?s).*\\n(\\d+) +" + node + " .*", "$1");
             FileTrees.delete(store(run, node));
             Files.writeString(
                     cluster.files().directory().resolve("conf/" + node + ".yaml"),
@@ -316,7 +317,8 @@ final class HealingScenesTest {
             assertArrayEquals(shell.read("clone"), writer.read(".snapshots/first/clone"));
             watch.await(
                     "missing replicas",
-                    status -> new ClusterHealth(status).replicas().contains("have 2 of 3 replicas"));
+                    status ->
+                            new ClusterHealth(status).replicas().contains("have 2 of 3 replicas"));
         }
     }
 

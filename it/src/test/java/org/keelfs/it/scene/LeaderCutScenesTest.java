@@ -273,7 +273,9 @@ final class LeaderCutScenesTest {
         assertEquals(2, seen.join(), "the version after another mount's fsync");
     }
 
-    /** The second mount saves a version. The first one, which may have to wait, then asks for it. */
+    /**
+     * The second mount saves a version. The first one, which may have to wait, then asks for it.
+     */
     private static CompletableFuture<Long> saveAndLook(
             Simulation run, VersionedFile file, int version) {
         file.save(second(run), version);

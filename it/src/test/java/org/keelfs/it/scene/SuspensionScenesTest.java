@@ -180,7 +180,9 @@ final class SuspensionScenesTest {
         try (Descriptor unsent = write(laptop, OF_LAPTOP)) {
             Injected outage = disconnectLaptop(run);
             try (var _ = cutFromPeersAtSuspension(run, leader)) {
-                var seen = CompletableFuture.supplyAsync(() -> read(desktop), Thread::startVirtualThread);
+                var seen =
+                        CompletableFuture.supplyAsync(
+                                () -> read(desktop), Thread::startVirtualThread);
                 assertTrue(VirtualTime.await(60 * S, () -> !run.cluster().leader().equals(leader)));
                 outage.close();
                 boolean wasSuspended = run.journal().count("has resumed") > 0;

@@ -1,7 +1,5 @@
 package org.keelfs.metadata.raft;
 
-import org.apache.ratis.server.raftlog.segmented.LogSegmentPath;
-import org.keelfs.base.AtomicFile;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.Files;
@@ -38,8 +36,10 @@ import org.apache.ratis.protocol.SnapshotManagementRequest;
 import org.apache.ratis.protocol.TransferLeadershipRequest;
 import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.raftlog.segmented.LogSegmentPath;
 import org.apache.ratis.server.storage.RaftStorage.StartupOption;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.AtomicFile;
 import org.keelfs.base.Release;
 import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.replication.SlowLeaderDetector;

@@ -16,7 +16,8 @@ import picocli.CommandLine.Parameters;
 /** The command {@code scripts/simulate --protocol}. */
 @Command(
         name = "scripts/simulate --protocol",
-        description = "Runs the state machines that read and write sectors, with models of the processes around them. Exits with 1 if a seed fails.")
+        description =
+                "Runs the state machines that read and write sectors, with models of the processes around them. Exits with 1 if a seed fails.")
 public final class Simulate implements Callable<Integer> {
     @Parameters(arity = "1..*", paramLabel = "SEED|FROM..TO", description = "The seeds to run.")
     List<String> ranges = new ArrayList<>();
@@ -27,10 +28,16 @@ public final class Simulate implements Callable<Integer> {
     @Option(names = "--snapshots", description = "The volume gets snapshots.")
     boolean snapshots;
 
-    @Option(names = "--mutant", paramLabel = "NAME", description = "Run a variant that is broken on purpose (docs/TESTING.md).")
+    @Option(
+            names = "--mutant",
+            paramLabel = "NAME",
+            description = "Run a variant that is broken on purpose (docs/TESTING.md).")
     @Nullable Mutant named;
 
-    @Option(names = {"-h", "--help"}, usageHelp = true, description = "Show this help.")
+    @Option(
+            names = {"-h", "--help"},
+            usageHelp = true,
+            description = "Show this help.")
     boolean help;
 
     private final PrintStream out = System.out;
@@ -82,7 +89,9 @@ public final class Simulate implements Callable<Integer> {
             onSnapshots.add(result.snapshotCounts());
             if (from == to || result.violation() != null) {
                 out.printf("seed %d: %s%n", seed, mutant().options(seed));
-                out.printf("events %d, hash %016x, answered %d%n", result.events(), result.hash(), result.answered());
+                out.printf(
+                        "events %d, hash %016x, answered %d%n",
+                        result.events(), result.hash(), result.answered());
             }
             if (result.violation() != null) {
                 failed++;
@@ -90,7 +99,9 @@ public final class Simulate implements Callable<Integer> {
                 result.trace().forEach(out::println);
             }
         }
-        out.printf("%s: %d failed; %s; packs: %s; snapshots: %s%n", range, failed, onDevices, onPacks, onSnapshots);
+        out.printf(
+                "%s: %d failed; %s; packs: %s; snapshots: %s%n",
+                range, failed, onDevices, onPacks, onSnapshots);
         return failed;
     }
 }

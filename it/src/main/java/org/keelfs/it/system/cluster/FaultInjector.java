@@ -283,7 +283,8 @@ public final class FaultInjector {
             case HUNG_DISK -> slowDown(host, Long.MAX_VALUE);
             case FULL_DISK -> {
                 cluster.expectError("not flushed"); // A snapshot fails, and the data stays dirty.
-                yield ((ServerHost) victim).fillDisk(random.nextBoolean() ? 0 : random.nextLong(300 << 20));
+                yield ((ServerHost) victim)
+                        .fillDisk(random.nextBoolean() ? 0 : random.nextLong(300 << 20));
             }
             case CLOCK_STEP -> {
                 long stepNs =

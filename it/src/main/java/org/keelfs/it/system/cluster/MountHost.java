@@ -1,16 +1,14 @@
 package org.keelfs.it.system.cluster;
 
-import java.util.HashMap;
-import java.util.Map;
 import static org.keelfs.it.system.host.VirtualTime.S;
 
 import java.lang.reflect.Constructor;
 import java.lang.reflect.Method;
 import java.nio.file.Path;
-import java.util.HashSet;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletionException;
 import java.util.function.Consumer;
@@ -218,6 +216,14 @@ public final class MountHost implements ClusterMember {
     /** Notes that an fsync has failed. */
     public void onLossReported(InodeId inode) {
         reported.putIfAbsent(inode, VirtualTime.now());
+    }
+
+    /** The server ends a deadlock by suspending a mount. Faults can hide that from the clock. */
+    void onSessionEnded() {
+        journal.check(
+                journal.calls() == 0 || wasAbsentSince(VirtualTime.now() - 10 * S),
+                "a mount without a fault is suspended or evicted",
+                host::name);
     }
 
     boolean mayLogError(VirtualHost logging, String format) {

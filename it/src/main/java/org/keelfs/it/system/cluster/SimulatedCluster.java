@@ -41,6 +41,10 @@ public final class SimulatedCluster {
     private static final Pattern OF_OWNER =
             Pattern.compile("login|volume (create|rekey)|snapshot|pack|restore");
 
+    /** What a mount logs when the server has given up on it. */
+    private static final Pattern SESSION_ENDED =
+            Pattern.compile("Session \\d+ (was suspended|is gone): .*");
+
     private static final long JOIN_LIMIT_NS = 120 * S;
 
     /**
@@ -303,6 +307,11 @@ public final class SimulatedCluster {
     public void onLog(VirtualHost host, String message, String error) {
         if (message.equals(host + " leads")) {
             leader = host.name();
+        }
+        if (SESSION_ENDED.matcher(message).matches()) {
+            mounts.stream()
+                    .filter(each -> each.host().equals(host))
+                    .forEach(MountHost::onSessionEnded);
         }
         boolean excused =
                 error.isEmpty()

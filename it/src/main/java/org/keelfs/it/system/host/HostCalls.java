@@ -40,7 +40,7 @@ public final class HostCalls {
 
     public static JoinClient.Admitted logIn(JoinClient client, JoinRequest request)
             throws ReflectiveOperationException {
-        return SeededScheduler.active().network().logins().ask(request);
+        return VirtualLogins.ask(request);
     }
 
     public static void bind(ServerSocket socket, SocketAddress address, int backlog) {
@@ -49,6 +49,10 @@ public final class HostCalls {
 
     public static void bind(ServerSocket socket, SocketAddress address) {
         bind(socket, address, 0);
+    }
+
+    public static void onCreated(Object watched) {
+        SeededScheduler.process().onCreated(watched);
     }
 
     public static String hostName() {

@@ -1,6 +1,5 @@
 package org.keelfs.it.system.host;
 
-import org.keelfs.it.system.jdk.JdkHooks;
 import static org.keelfs.it.system.host.VirtualTime.MS;
 import static org.keelfs.it.system.host.VirtualTime.US;
 
@@ -21,6 +20,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.SplittableRandom;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.it.system.jdk.JdkHooks;
 
 /**
  * The disk and the page cache of a host.
@@ -128,7 +128,8 @@ public final class VirtualDisk {
         byte[] replaced = new byte[Math.clamp(size - offset, 0, (int) length)];
         file.content.seek(offset);
         file.content.readFully(replaced);
-        file.unsynced.add(new UnsyncedWrite(++writeCount, scheduler.nowNs(), offset, length, replaced, size));
+        file.unsynced.add(
+                new UnsyncedWrite(++writeCount, scheduler.nowNs(), offset, length, replaced, size));
     }
 
     /** Writes that arrive during a sync are not durable after it. */
@@ -152,9 +153,9 @@ public final class VirtualDisk {
     }
 
     private void awaitSync() {
- if (JdkHooks.unscheduledDepth > 0) {
- return;
- }
+        if (JdkHooks.unscheduledDepth > 0) {
+            return;
+        }
         for (long waitedNs = 0; waitedNs < extraSyncNs; waitedNs += 20 * MS) {
             scheduler.stall(20 * MS);
         }
@@ -196,7 +197,7 @@ public final class VirtualDisk {
         try {
             for (WrittenFile file : files.values()) {
                 file.unsynced.removeIf(write -> scheduler.nowNs() - write.atNs > WRITE_BACK_NS);
- if (!file.unsynced.isEmpty()) {
+                if (!file.unsynced.isEmpty()) {
                     loseWrites(file, random);
                 }
             }

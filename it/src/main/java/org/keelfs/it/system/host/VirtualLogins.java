@@ -3,9 +3,6 @@ package org.keelfs.it.system.host;
 import static org.keelfs.it.system.host.VirtualTime.MS;
 
 import java.lang.reflect.Method;
-import java.util.LinkedHashMap;
-import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import org.keelfs.cli.host.JoinClient;
 import org.keelfs.metadata.join.JoinPort;
@@ -20,19 +17,14 @@ import org.keelfs.wire.proto.MetadataProto.JoinRequest;
 final class VirtualLogins {
     private static final String ADDRESS = "127.0.0.1";
 
-    private final Map<VirtualProcess, JoinPort> ports = new LinkedHashMap<>();
+    private VirtualLogins() {}
 
-    void onOpened(VirtualProcess server, JoinPort port) {
-        ports.put(server, port);
-    }
-
-    JoinClient.Admitted ask(JoinRequest request) throws ReflectiveOperationException {
+    static JoinClient.Admitted ask(JoinRequest request) throws ReflectiveOperationException {
         Method answer = JoinPort.class.getDeclaredMethod("answer", JoinRequest.class, String.class);
         answer.setAccessible(true);
         while (true) {
-            for (VirtualProcess server : List.copyOf(ports.keySet())) {
-                if (server.isAlive()) {
-                    JoinPort port = ports.get(server);
+            for (VirtualProcess server : SeededScheduler.active().network().servers()) {
+                if (server.newest(JoinPort.class) instanceof JoinPort port) {
                     JoinReply reply =
                             server.call(
                                     () ->

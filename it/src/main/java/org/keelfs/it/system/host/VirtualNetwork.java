@@ -23,7 +23,7 @@ public final class VirtualNetwork {
     private final List<VirtualSocket> sockets = new ArrayList<>();
     private final List<BiPredicate<VirtualHost, VirtualHost>> partitions = new ArrayList<>();
     private final List<VirtualHost> lossy = new ArrayList<>();
-    private final VirtualLogins logins = new VirtualLogins();
+
     private long typicalDelayNs = 100 * US;
     private int channelCount;
 
@@ -91,8 +91,9 @@ public final class VirtualNetwork {
         scheduler.after(delayNs, task);
     }
 
-    VirtualLogins logins() {
-        return logins;
+    /** The processes that listen on a port. */
+    List<VirtualProcess> servers() {
+        return ports.values().stream().map(VirtualPort::process).distinct().toList();
     }
 
     int nextChannelNumber() {

@@ -3,11 +3,12 @@ package org.keelfs.it.system.host;
 import java.io.ByteArrayOutputStream;
 import java.nio.channels.FileChannel;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.metadata.join.JoinPort;
 import org.rocksdb.MutableDBOptions;
 import org.rocksdb.RocksDB;
 import org.rocksdb.RocksDBException;
@@ -18,6 +19,7 @@ public final class VirtualProcess {
     private final SeededScheduler scheduler;
     private final List<AutoCloseable> resources = new ArrayList<>();
     private final ByteArrayOutputStream output = new ByteArrayOutputStream();
+    private final Map<Class<?>, Object> watched = new HashMap<>();
     private boolean alive = true;
     private boolean paused;
 
@@ -82,13 +84,20 @@ public final class VirtualProcess {
         }
     }
 
+    /** The last object of a class in {@code Redirections.WATCHED} that the process has created. */
+    public <T> @Nullable T newest(Class<T> type) {
+        return type.cast(watched.get(type));
+    }
+
+    void onCreated(Object object) {
+        watched.put(object.getClass(), object);
+    }
+
     void onOpened(AutoCloseable resource, @Nullable String path) {
         resources.removeIf(each -> each instanceof FileChannel channel && !channel.isOpen());
         resources.add(resource);
         if (resource instanceof FileChannel channel && path != null) {
             host.disk().onOpened(channel, path);
-        } else if (resource instanceof JoinPort port) {
-            scheduler.network().logins().onOpened(this, port);
         }
     }
 

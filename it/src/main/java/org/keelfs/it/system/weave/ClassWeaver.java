@@ -241,8 +241,12 @@ final class ClassWeaver {
             this.inJdk = owner.startsWith("java/") || owner.startsWith("sun/");
             this.preemptible = Redirections.isPreemptible(owner);
             // All processes share a class's monitor, so none may be stopped while it holds one.
-            boolean locksClass = preemptible && method.flags().has(AccessFlag.STATIC) && method.flags().has(AccessFlag.SYNCHRONIZED);
-            this.unscheduled = locksClass || (!inJdk && method.methodName().equalsString("<clinit>"));
+            boolean locksClass =
+                    preemptible
+                            && method.flags().has(AccessFlag.STATIC)
+                            && method.flags().has(AccessFlag.SYNCHRONIZED);
+            this.unscheduled =
+                    locksClass || (!inJdk && method.methodName().equalsString("<clinit>"));
         }
 
         @Override
@@ -328,6 +332,11 @@ final class ClassWeaver {
             code.with(call);
             if (concurrent && called.startsWith("unlock")) {
                 addPoint(code);
+            } else if (Redirections.WATCHED.contains(target)) {
+                onFound(target);
+                code.dup()
+                        .invokestatic(
+                                HOST_CALLS, "onCreated", MethodTypeDesc.of(CD_void, CD_Object));
             } else if (preemptible && Redirections.OPENERS.contains(target)) {
                 changed = true;
                 code.dup().aconst_null().invokestatic(JDK_HOOKS, "onOpened", ON_OPENED);

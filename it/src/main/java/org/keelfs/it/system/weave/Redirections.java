@@ -1,8 +1,8 @@
 package org.keelfs.it.system.weave;
 
-import java.lang.constant.ConstantDescs;
 import java.lang.constant.ClassDesc;
 import java.lang.constant.ConstantDesc;
+import java.lang.constant.ConstantDescs;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
@@ -67,8 +67,10 @@ final class Redirections {
                     host("org/keelfs/client/mount/Host.number", "hostNumber"),
                     host("org/apache/ratis/util/TimeoutExecutor.getInstance", "ratisTimer"),
                     // The registry is static, and would keep killed servers for ever.
- Map.entry("org/apache/ratis/util/JmxRegister.register", new Fixed(ConstantDescs.NULL)),
- // The scheduler does the work of the JDK's unblocker thread.
+                    Map.entry(
+                            "org/apache/ratis/util/JmxRegister.register",
+                            new Fixed(ConstantDescs.NULL)),
+                    // The scheduler does the work of the JDK's unblocker thread.
                     Map.entry("java/lang/VirtualThread.unblockVirtualThreads", NOTHING),
                     Map.entry("java/util/stream/AbstractPipeline.isParallel", FALSE),
                     // This check makes a signature, which costs more than the rest of a start.
@@ -101,15 +103,20 @@ final class Redirections {
     static final Set<String> CLOCKS =
             Set.of("java/lang/System.nanoTime", "java/lang/System.currentTimeMillis");
 
-    /**
-     * Calls whose results the process must know, mostly to free native memory when it is killed.
-     */
+    /** Calls whose results hold native memory or files, which a kill has to free. */
     static final Set<String> OPENERS =
             Set.of(
                     "org/rocksdb/RocksDB.open",
                     "org/rocksdb/RocksDB.openReadOnly",
-                    "org/keelfs/metadata/join/JoinPort.<init>",
                     "java/lang/foreign/Arena.ofShared");
+
+    /** The constructors whose objects the simulator can get from {@code VirtualProcess.newest}. */
+    static final Set<String> WATCHED =
+            Set.of(
+                    "org/keelfs/lease/LeaseTable.<init>",
+                    "org/keelfs/client/lease/Leases.<init>",
+                    "org/keelfs/client/meta/MetadataSession.<init>",
+                    "org/keelfs/metadata/join/JoinPort.<init>");
 
     /** The methods of a platform thread that are forwarded to its virtual twin. */
     static final Set<String> TO_TWIN =
@@ -161,6 +168,7 @@ final class Redirections {
     static Set<String> required() {
         var all = new TreeSet<>(BODIES.keySet());
         all.addAll(TO_TWIN);
+        all.addAll(WATCHED);
         all.addAll(Set.of(ASYNC_POOL, SCHEDULER, OPEN_CHANNEL));
         return all;
     }

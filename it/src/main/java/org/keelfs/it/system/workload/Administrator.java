@@ -145,7 +145,8 @@ public final class Administrator {
             case STATUS -> cluster.keelfs("status");
             case FSCK -> checkInUse();
             case PACK ->
-                    succeeds("pack run /d0 --min-size 4K --parity 2+1" + any(List.of("", " --lz4")));
+                    succeeds(
+                            "pack run /d0 --min-size 4K --parity 2+1" + any(List.of("", " --lz4")));
             case SNAPSHOT -> {
                 createSnapshot();
                 if (random.nextInt(3) == 0) {

@@ -86,9 +86,10 @@ public final class Applications {
     }
 
     private void chooseOperations(Choices choices, boolean mayLose) {
-        int percent = choices.isNarrow() ? 10 : choices.number("percent", 20, 40, 80);
-        for (Operation each :
-                choices.subset("calls", Operation.class, List.of(Operation.values()), percent)) {
+        List<Operation> candidates =
+                choices.isNarrow() ? Operation.CONTENDING : List.of(Operation.values());
+        int percent = choices.isNarrow() ? 25 : choices.number("percent", 20, 40, 80);
+        for (Operation each : choices.subset("calls", Operation.class, candidates, percent)) {
             operations.addAll(
                     Collections.nCopies(random.nextInt(1, 5) + (choices.isNarrow() ? 2 : 0), each));
         }
@@ -126,7 +127,13 @@ public final class Applications {
                 i++) {
             locking.add(
                     new LockingApplication(
-                            journal, faults, trigger, random.split(), lockKinds, process, "app" + i));
+                            journal,
+                            faults,
+                            trigger,
+                            random.split(),
+                            lockKinds,
+                            process,
+                            "app" + i));
         }
         if (operations.contains(Operation.SECTOR)) {
             sectors.createFile(process);

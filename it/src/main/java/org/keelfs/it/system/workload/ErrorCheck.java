@@ -2,7 +2,6 @@ package org.keelfs.it.system.workload;
 
 import static org.keelfs.it.system.host.VirtualTime.S;
 
-import java.util.Set;
 import org.keelfs.base.Errno;
 import org.keelfs.it.system.cluster.FaultInjector;
 import org.keelfs.it.system.cluster.MountHost;
@@ -58,7 +57,7 @@ final class ErrorCheck {
             case ENOSPC -> faults.wasFullSince(beganNs - SPACE_NOTICE_NS);
             case ESTALE, ENOENT -> sawAbsence;
             case EIO -> reportsEarlierLoss(mount, process, failure) || sawAbsence;
-default -> false;
+            default -> false;
         };
     }
 
@@ -66,7 +65,10 @@ default -> false;
     private boolean reportsEarlierLoss(MountHost mount, UserProcess process, FailedCall failure) {
         boolean isSync = failure.request().startsWith("fsync");
         boolean reports = isSync || String.valueOf(failure.getMessage()).endsWith("write was lost");
-        boolean excused = reports && mayLose() && mount.mayHaveUnreportedLoss(failure.inode(), process.startedNs());
+        boolean excused =
+                reports
+                        && mayLose()
+                        && mount.mayHaveUnreportedLoss(failure.inode(), process.startedNs());
         if (isSync) {
             mount.onLossReported(failure.inode());
         }

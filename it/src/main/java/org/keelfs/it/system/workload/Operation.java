@@ -1,5 +1,7 @@
 package org.keelfs.it.system.workload;
 
+import java.util.List;
+
 /** The kinds of step that a program takes. Each seed uses only some of them. */
 public enum Operation {
     OPEN,
@@ -55,5 +57,11 @@ public enum Operation {
     SECTOR,
 
     /** A read or a write of a sector of a shared block device. */
-    DEVICE
+    DEVICE;
+
+    /** The steps that hold several locks or leases at once. Narrow runs choose among these. */
+    static final List<Operation> CONTENDING =
+            List.of(
+                    APPEND, TRUNCATE, GROW, FALLOCATE, COPY, CLONE, STORE, FSYNC, CHOWN, LOCK,
+                    RENAME, LINK, UNLINK, TMPFILE, SAVE);
 }

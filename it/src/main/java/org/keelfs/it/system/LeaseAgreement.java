@@ -1,0 +1,81 @@
+package org.keelfs.it.system;
+
+import static org.keelfs.it.system.host.VirtualTime.MS;
+
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import org.keelfs.client.lease.Leases;
+import org.keelfs.client.meta.MetadataSession;
+import org.keelfs.it.system.cluster.MountHost;
+import org.keelfs.it.system.cluster.ServerHost;
+import org.keelfs.it.system.host.VirtualTime;
+import org.keelfs.lease.LeaseMode;
+import org.keelfs.lease.LeaseTable;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.SessionId;
+
+/**
+ * Ends the run if a mount uses a lease that the leader does not know. The leader would not recall
+ * that lease, so the mount could serve stale data or be unable to store its own.
+ *
+ * <p>The two sides rightly differ for a moment, for example while the creation of a file is queued.
+ * So a difference counts only if it lasts while the mount has no calls and there is no fault.
+ */
+final class LeaseAgreement implements Runnable {
+    /** A queued command is sent after 200 ms. */
+    private static final long PAUSE_NS = 700 * MS;
+
+    private final Simulation simulation;
+
+    LeaseAgreement(Simulation simulation) {
+        this.simulation = simulation;
+    }
+
+    @Override
+    public void run() {
+        Set<String> before = Set.of();
+        while (true) {
+            long calls = simulation.journal().calls();
+            long beganNs = VirtualTime.now();
+            VirtualTime.sleep(PAUSE_NS);
+            var unknown = new TreeSet<String>();
+            if (simulation.journal().calls() == calls
+                    && simulation.faults().calmSinceNs() < beganNs) {
+                List.copyOf(simulation.cluster().mounts())
+                        .forEach(mount -> compare(mount, unknown));
+            }
+            for (String lease : unknown) {
+                simulation
+                        .journal()
+                        .check(
+                                !before.contains(lease),
+                                "the leader does not know a lease",
+                                () -> lease);
+            }
+            before = unknown;
+        }
+    }
+
+    private void compare(MountHost mount, Set<String> unknown) {
+        ServerHost leader = simulation.cluster().leader();
+        if (mount.isMounted()
+                && mount.kernel().connection().pending().isEmpty()
+                && leader.isRunning()
+                && leader.process().newest(LeaseTable.class) instanceof LeaseTable table
+                && mount.process().newest(Leases.class) instanceof Leases leases
+                && mount.process().newest(MetadataSession.class) instanceof MetadataSession own) {
+            var session = new SessionId(own.id());
+            for (InodeId inode : leases.held()) {
+                LeaseMode mode =
+                        leases.covers(inode, LeaseMode.WRITE) ? LeaseMode.WRITE : LeaseMode.READ;
+                if (leases.covers(inode, mode)
+                        && !inode.isInSnapshot()
+                        && !table.isGrace()
+                        && !table.held(session, inode).mode().covers(mode)) {
+                    unknown.add(mount + " has " + mode + " on " + inode);
+                }
+            }
+        }
+    }
+}
