@@ -148,10 +148,10 @@ final class FinalChecks {
         }
         removeBelow(process, InodeId.ROOT);
         mount.unmount();
-        if (simulation.faults().count() > 0) {
+        if (simulation.faults().count() > 0 || simulation.administrator().movesChunks()) {
             VirtualTime.sleep(10 * S);
-            // A request that a fault has delayed can leave a replica of a deleted chunk. A node's
-            // report finds it, which is due every 10 minutes and after a restart.
+            // A delayed request or a move can leave a replica of a deleted chunk. The node's report
+            // finds it, which is due every 10 minutes and after a restart.
             for (ServerHost node :
                     cluster.nodes().stream().filter(ServerHost::isRunning).toList()) {
                 node.stop();

@@ -2,14 +2,17 @@ package org.keelfs.it.system;
 
 import static org.keelfs.it.system.host.VirtualTime.MS;
 
+import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.TreeSet;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.it.system.cluster.MountHost;
 import org.keelfs.it.system.cluster.ServerHost;
 import org.keelfs.it.system.host.VirtualTime;
+import org.keelfs.it.system.kernel.FailedCall;
+import org.keelfs.it.system.kernel.UserProcess;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.lease.LeaseTable;
 import org.keelfs.model.InodeId;
@@ -26,7 +29,10 @@ final class LeaseAgreement implements Runnable {
     /** A queued command is sent after 200 ms. */
     private static final long PAUSE_NS = 700 * MS;
 
+    private record UnknownLease(MountHost mount, LeaseMode mode, InodeId inode) {}
+
     private final Simulation simulation;
+    private final Set<UnknownLease> ofDeletedFiles = new HashSet<>();
 
     LeaseAgreement(Simulation simulation) {
         this.simulation = simulation;
@@ -34,30 +40,45 @@ final class LeaseAgreement implements Runnable {
 
     @Override
     public void run() {
-        Set<String> before = Set.of();
+        Set<UnknownLease> before = Set.of();
         while (true) {
             long calls = simulation.journal().calls();
             long beganNs = VirtualTime.now();
             VirtualTime.sleep(PAUSE_NS);
-            var unknown = new TreeSet<String>();
+            var unknown = new LinkedHashSet<UnknownLease>();
             if (simulation.journal().calls() == calls
                     && simulation.faults().calmSinceNs() < beganNs) {
                 List.copyOf(simulation.cluster().mounts())
                         .forEach(mount -> compare(mount, unknown));
             }
-            for (String lease : unknown) {
-                simulation
-                        .journal()
-                        .check(
-                                !before.contains(lease),
-                                "the leader does not know a lease",
-                                () -> lease);
+            for (UnknownLease lease : unknown) {
+                if (before.contains(lease) && !ofDeletedFiles.contains(lease)) {
+                    simulation
+                            .journal()
+                            .check(
+                                    isDeleted(lease),
+                                    "the leader does not know a lease",
+                                    lease::toString);
+                    ofDeletedFiles.add(lease);
+                }
             }
             before = unknown;
         }
     }
 
-    private void compare(MountHost mount, Set<String> unknown) {
+    /** The leader drops the lease of a deleted file without telling the mount. */
+    private static boolean isDeleted(UnknownLease lease) {
+        UserProcess process = lease.mount.kernel().startProcess();
+        try {
+            return process.stat(lease.inode).linkCount() == 0;
+        } catch (FailedCall _) {
+            return true;
+        } finally {
+            process.exit();
+        }
+    }
+
+    private void compare(MountHost mount, Set<UnknownLease> unknown) {
         ServerHost leader = simulation.cluster().leader();
         if (mount.isMounted()
                 && mount.kernel().connection().pending().isEmpty()
@@ -73,7 +94,7 @@ final class LeaseAgreement implements Runnable {
                         && !inode.isInSnapshot()
                         && !table.isGrace()
                         && !table.held(session, inode).mode().covers(mode)) {
-                    unknown.add(mount + " has " + mode + " on " + inode);
+                    unknown.add(new UnknownLease(mount, mode, inode));
                 }
             }
         }

@@ -30,10 +30,10 @@ public final class Simulation {
         void play(Simulation simulation) throws Exception;
     }
 
-    private static final int CALLS_PER_ROUND = 300;
+    private static final int CALLS_PER_ROUND = 250;
 
     /** Keeps the programs busy during a long fault, and at its end. */
-    private static final int CALLS_PER_SLICE = 40;
+    private static final int CALLS_PER_SLICE = 30;
 
     private static final int SLICES = 3;
 

@@ -57,6 +57,7 @@ public final class WorkerJvm implements AutoCloseable {
                     // The rest is for speed.
                     "-XX:-BytecodeVerificationRemote",
                     "-XX:+UseSerialGC",
+                    "-XX:+UseTransparentHugePages",
                     "-XX:TieredStopAtLevel=1",
                     "-XX:ReservedCodeCacheSize=200m",
                     "-Xms400m",

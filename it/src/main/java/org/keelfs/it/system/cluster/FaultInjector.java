@@ -41,10 +41,20 @@ public final class FaultInjector {
         private final FaultKind kind;
         private final long beganNs = VirtualTime.now();
 
+        /** Whether the disk is full, or the host cannot report that it has space again. */
+        private final boolean looksFull;
+
         private Injected(FaultKind kind, List<? extends ClusterMember> victims) {
             this.kind = kind;
             this.victims = victims;
             this.description = kind + " " + victims;
+            this.looksFull =
+                    kind == FaultKind.FULL_DISK
+                            || victims.stream()
+                                    .anyMatch(
+                                            each ->
+                                                    each instanceof ServerHost server
+                                                            && server.hasBeenFull());
         }
 
         /** Ends the fault, restarts killed daemons, and waits until absent mounts have resumed. */
@@ -60,7 +70,7 @@ public final class FaultInjector {
             journal.add("END OF " + description);
             active.remove(this);
             lastEndNs = VirtualTime.now();
-            lastFullNs = kind == FaultKind.FULL_DISK ? lastEndNs : lastFullNs;
+            lastFullNs = looksFull ? lastEndNs : lastFullNs;
             absent.forEach(MountHost::endAbsence);
         }
     }
@@ -125,8 +135,7 @@ public final class FaultInjector {
 
     /** Whether a disk has been full at some moment since this time. */
     public boolean wasFullSince(long sinceNs) {
-        return lastFullNs >= sinceNs
-                || active.stream().anyMatch(each -> each.kind == FaultKind.FULL_DISK);
+        return lastFullNs >= sinceNs || active.stream().anyMatch(each -> each.looksFull);
     }
 
     /**

@@ -157,7 +157,7 @@ public final class MountHost implements ClusterMember {
 
     @Override
     public void kill() {
-        kernel().connection().abort();
+        kernel().abort();
     }
 
     /** Unmounts, and checks that everything has been saved. */

@@ -137,6 +137,11 @@ public final class ServerHost implements ClusterMember {
         };
     }
 
+    /** Whether the disk has been full since the server was started. */
+    boolean hasBeenFull() {
+        return diskWasFull;
+    }
+
     boolean mayLogError(VirtualHost logging) {
         return logging.equals(host) && diskWasFull;
     }

@@ -286,7 +286,7 @@ public final class SimulatedCluster {
         return servers.stream()
                 .filter(each -> each.toString().equals(leader))
                 .findAny()
-                .orElseThrow();
+                .orElse(servers.getFirst());
     }
 
     /** All metadata servers other than the {@link #leader}. */

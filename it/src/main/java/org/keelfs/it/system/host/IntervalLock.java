@@ -27,6 +27,8 @@ public final class IntervalLock {
     /** The granted and the waiting claims, in the order of their arrival. */
     private final List<Claim> claims = new ArrayList<>();
 
+    private boolean disabled;
+
     /** Locks all numbers. */
     public Held lock(boolean exclusive) {
         return lock(0, Long.MAX_VALUE, exclusive);
@@ -52,8 +54,15 @@ public final class IntervalLock {
         return () -> release(own);
     }
 
+    /** Lets all threads pass from now on, because a holder may have been killed. */
+    public void disable() {
+        disabled = true;
+        claims.forEach(claim -> LockSupport.unpark(claim.thread));
+    }
+
     private boolean mustWait(Claim claim) {
-        return claims.subList(0, claims.indexOf(claim)).stream().anyMatch(claim::conflictsWith);
+        return !disabled
+                && claims.subList(0, claims.indexOf(claim)).stream().anyMatch(claim::conflictsWith);
     }
 
     private void release(Claim released) {

@@ -149,6 +149,7 @@ public final class JdkHooks {
      * to start normally, because the JVM or the simulator starts it. The original object stays in
      * use, so that subclasses of {@link Thread} work.
      */
+    @SuppressWarnings("DoNotCall") // The twin runs the body.
     public static @Nullable Thread twinOf(Thread thread) {
         if (!Thread.currentThread().isVirtual()
                 || thread.getClass().getName().equals("jdk.internal.misc.InnocuousThread")) {

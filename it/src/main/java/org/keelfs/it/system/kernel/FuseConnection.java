@@ -88,7 +88,7 @@ public final class FuseConnection {
     }
 
     /** Kills the daemon. All requests then fail with ENOTCONN. */
-    public void abort() {
+    void abort() {
         daemon.kill();
         for (Request request : pending) {
             request.reply.completeExceptionally(new FsException(Errno.ENOTCONN));

@@ -67,6 +67,14 @@ public final class KernelModel implements KernelCache {
         return processes;
     }
 
+    /** Kills the daemon. The locks that its invalidations hold must not block anybody. */
+    public void abort() {
+        connection.abort();
+        for (CachedInode inode : inodes.values()) {
+            List.of(inode.lock, inode.pages, inode.writeBack).forEach(IntervalLock::disable);
+        }
+    }
+
     /** Starts a process in a session of its own. */
     public UserProcess startProcess() {
         return new UserProcess(this, processes.start(ProcessTree.INIT, true));

@@ -115,6 +115,11 @@ public final class Administrator {
         }
     }
 
+    /** Whether this seed's tasks move replicas between nodes. */
+    public boolean movesChunks() {
+        return tasks.contains(Task.DRAIN) || tasks.contains(Task.REPLICAS);
+    }
+
     /** Starts a few of this seed's tasks in the background, unless the last ones still run. */
     public void startTasks() {
         if (busy || tasks.isEmpty()) {
@@ -179,7 +184,7 @@ public final class Administrator {
      */
     private void checkInUse() {
         SimulatedCluster.Finished fsck = cluster.keelfs("fsck");
-        if (calm && !tasks.contains(Task.DRAIN) && !tasks.contains(Task.REPLICAS)) {
+        if (calm && !movesChunks()) {
             List<String> findings =
                     fsck.output().lines().filter(line -> line.startsWith("left")).toList();
             journal.check(
@@ -333,6 +338,11 @@ public final class Administrator {
         cluster.servers().subList(1, cluster.servers().size()).clear();
         cluster.expectError("runs on an older copy of its database");
         cluster.servers().getFirst().start();
+        if (cluster.isPrivate()) {
+            // The owner's device may have seen a newer key than the backup has.
+            VirtualTime.sleep(S);
+            cluster.require("volume rekey " + SimulatedCluster.VOLUME);
+        }
         reader.start();
         UserProcess process = reader.kernel().startProcess();
         volume.readFrozen(process, last.state.slot().path, last.state);

@@ -305,7 +305,7 @@ public final class Applications {
                     }
                 }
                 default -> {
-                    if (process.descriptors().isEmpty()) {
+                    if (process.descriptors().size() < Math.min(2, descriptorsMax)) {
                         open(names);
                     } else {
                         stepOnFile(operation, any(process.descriptors()));
@@ -322,6 +322,10 @@ public final class Applications {
         }
 
         private void stepOnFile(Operation operation, Descriptor descriptor) {
+            if (!volume.isNamed(descriptor.inode()) && oneIn(3)) {
+                descriptor.close(); // Otherwise all programs would soon work on removed files.
+                return;
+            }
             var file = new FileSteps(volume, own, process, descriptor);
             switch (operation) {
                 case CLOSE -> descriptor.close();

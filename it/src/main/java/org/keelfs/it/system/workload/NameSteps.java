@@ -138,8 +138,8 @@ final class NameSteps {
                 from,
                 to,
                 () -> {
-                    InodeId source = volume.lookup(process, from);
-                    InodeId target = volume.lookup(process, to);
+                    InodeId source = from.inode;
+                    InodeId target = to.inode;
                     if (source == null || source.equals(target)) {
                         return;
                     }
@@ -147,7 +147,7 @@ final class NameSteps {
                             target == null
                                     ? UserProcess.RENAME_NOREPLACE
                                     : UserProcess.RENAME_EXCHANGE;
-                    int flags = random.nextBoolean() ? special : 0;
+                    int flags = random.nextInt(3) > 0 ? special : 0;
                     process.rename(from.directory, from.name, to.directory, to.name, flags);
                     from.inode = flags == UserProcess.RENAME_EXCHANGE ? target : null;
                     to.inode = source;

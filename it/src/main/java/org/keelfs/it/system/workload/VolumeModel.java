@@ -132,7 +132,13 @@ final class VolumeModel {
                 Objects.equals(found, slot.inode),
                 "name",
                 () -> slot.path + " is " + found + ", not " + slot.inode);
+        slot.inode = found;
         return found;
+    }
+
+    /** Whether a slot has this inode, as far as the programs know. */
+    boolean isNamed(InodeId inode) {
+        return slots.stream().anyMatch(slot -> inode.equals(slot.inode));
     }
 
     /** Reads a range, and checks the result. */
