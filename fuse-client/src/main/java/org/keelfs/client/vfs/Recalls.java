@@ -271,8 +271,9 @@ final class Recalls implements RecallTarget {
     @Override
     public void onLost(InodeId inode) {
         FileState state = states.ifPresent(inode);
+        boolean unreachable = state != null && isUnreachable(state);
         if (state != null) {
-            if (state.ownedOrNull() instanceof OwnedFile file) {
+            if (!unreachable && state.ownedOrNull() instanceof OwnedFile file) {
                 lostFiles.keep(inode, file.size(), false);
                 if (data.isDirty(inode) || file.hasUnsentSizeOrMode()) {
                     conflicts.add(inode);
@@ -281,9 +282,24 @@ final class Recalls implements RecallTarget {
             // From now on a writer notices the loss, and drops the bytes that it still adds.
             state.lose();
         }
-        abandon(inode, Errno.EIO, "their lease is lost");
+        if (unreachable) {
+            data.markDeleted(inode);
+            boolean _ = data.abandon(inode);
+        } else {
+            abandon(inode, Errno.EIO, "their lease is lost");
+        }
         cache.forget(inode);
         kernelNames.takeBack(inode);
+    }
+
+    /**
+     * Whether a file has neither a name nor a handle, so that no program can miss its data. Its
+     * last close may have reached the server just before a suspension or a restart.
+     */
+    private boolean isUnreachable(FileState state) {
+        return !state.handles.isOpen()
+                && cache.inode(state.inode) instanceof CachedInode known
+                && known.attributes().linkCount() == 0;
     }
 
     /**
@@ -297,16 +313,9 @@ final class Recalls implements RecallTarget {
         if (states.ifPresent(inode) instanceof FileState state) {
             OwnedFile file = state.ownedOrNull();
             state.onLeaseBroken();
-            // The last close of a file without a name may have reached the server just before the
-            // suspension. No program can miss the data of such a file.
-            boolean isUnreachable =
-                    !state.handles.isOpen()
-                            && cache.inode(inode) instanceof CachedInode known
-                            && known.attributes().linkCount() == 0;
-
             lost =
                     file != null
-                            && !isUnreachable
+                            && !isUnreachable(state)
                             && (whole || data.isDirty(inode) || file.hasUnsentSizeOrMode());
             if (file != null && lost) {
                 lostFiles.keep(inode, file.size(), whole);

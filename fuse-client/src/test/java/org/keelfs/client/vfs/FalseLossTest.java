@@ -98,16 +98,28 @@ class FalseLossTest {
         return mount.vfs.conflicts().report(InodeId::toString).getCount();
     }
 
-    @Test
-    void anUnnamedFileThatWasClosedJustBeforeTheSuspensionIsNoConflict() {
+    private void closeUnnamedFileWithoutReply() {
         Created made = writeUnnamedFile();
         InodeId file = made.entry().attributes().inode();
         connected = new CompletableFuture<>();
         mount.session.execute(
                 () -> mount.vfs.release(CALL, file, made.opened().handle(), 0, false));
         await().until(() -> !server.knows(file));
+    }
 
+    @Test
+    void anUnnamedFileThatWasClosedJustBeforeTheSuspensionIsNoConflict() {
+        closeUnnamedFileWithoutReply();
         assertEquals(0, conflictsAfterASuspension());
+        assertEquals(List.of(), mount.vfs.finalFlush().lost());
+    }
+
+    /** A restarted server refuses to grant the lease of a deleted file, with the same effect. */
+    @Test
+    void anUnnamedFileThatWasClosedJustBeforeTheLossOfItsLeaseIsNoConflict() {
+        closeUnnamedFileWithoutReply();
+        mount.vfs.onSessionLost();
+        assertEquals(0, mount.vfs.conflicts().report(InodeId::toString).getCount());
         assertEquals(List.of(), mount.vfs.finalFlush().lost());
     }
 
