@@ -27,19 +27,28 @@ public final class LeaseHolder {
         LOST
     }
 
+    private static final class LeaseReturn {
+        final long number;
+        long ioWhileRecalled;
+
+        LeaseReturn(long number) {
+            this.number = number;
+        }
+    }
+
     /** Volatile: other threads read it without the driver's lock. */
     private volatile LeaseMode mode = LeaseMode.NONE;
 
     private Phase phase = Phase.HELD;
     private LeaseMode keep = LeaseMode.NONE;
     private long generation;
-    private long returnNumber;
     private int users;
 
     /** Users other than I/O of the kernel. */
     private int calls;
 
-    private long ioWhileRecalled;
+    /** The current return, or else the last one. */
+    private LeaseReturn latest = new LeaseReturn(0);
 
     /** This mount created the inode, and the server has not granted the lease yet. */
     private boolean grantPending;
@@ -104,7 +113,7 @@ public final class LeaseHolder {
             return false;
         }
         if (phase == Phase.RECALLED) {
-            ioWhileRecalled++;
+            latest.ioWhileRecalled++;
         }
         users++;
         calls += kernelIo ? 0 : 1;
@@ -148,7 +157,7 @@ public final class LeaseHolder {
      * must repeat the invalidation.
      */
     public long ioWhileRecalled() {
-        return ioWhileRecalled;
+        return latest.ioWhileRecalled;
     }
 
     /**
@@ -206,9 +215,8 @@ public final class LeaseHolder {
 
     private void begin(LeaseMode keepMode) {
         phase = Phase.RECALLED;
-        returnNumber++;
+        latest = new LeaseReturn(latest.number + 1);
         keep = keepMode;
-        ioWhileRecalled = 0;
     }
 
     /**
@@ -263,12 +271,12 @@ public final class LeaseHolder {
      * Identifies the latest return, from 1. Unlike the generation, a reclaim does not change it.
      */
     public long returnNumber() {
-        return returnNumber;
+        return latest.number;
     }
 
     /** Whether this return has still to be completed: its lease is neither returned nor lost. */
     public boolean isReturnPending(long number) {
-        return number == returnNumber && isReturning() && phase != Phase.LOST;
+        return number == latest.number && isReturning() && phase != Phase.LOST;
     }
 
     /**
@@ -323,7 +331,7 @@ public final class LeaseHolder {
      * @return whether the driver must start another return, for a recall that came after the loss
      */
     public boolean endLostReturn(long number) {
-        if (phase != Phase.LOST || number != returnNumber) {
+        if (phase != Phase.LOST || number != latest.number) {
             return false;
         }
         phase = Phase.HELD;
