@@ -451,11 +451,6 @@ final class TermServices {
         return table;
     }
 
-    /** The driver of {@link #table}. */
-    public LeaseDriver leases() {
-        return leases;
-    }
-
     /** The holds of backups. */
     public BackupHolds holds() {
         return holds;

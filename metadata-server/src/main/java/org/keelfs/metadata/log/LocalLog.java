@@ -160,11 +160,6 @@ public final class LocalLog implements MetadataLog {
     }
 
     @Override
-    public long syncedPosition() {
-        return syncedPosition;
-    }
-
-    @Override
     public long appliedPosition() {
         return appliedPosition;
     }

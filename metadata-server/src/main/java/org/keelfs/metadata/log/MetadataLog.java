@@ -38,9 +38,6 @@ public interface MetadataLog extends AutoCloseable {
     /** Position of the last record. The tables change only together with this position. */
     long appliedPosition();
 
-    /** Everything up to this position survives a power cut. */
-    long syncedPosition();
-
     /** Reads one consistent state with all completed commands. Changes throw. */
     <T extends @Nullable Object> T read(Function<Tables, T> reader);
 

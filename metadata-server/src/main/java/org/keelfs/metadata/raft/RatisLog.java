@@ -194,11 +194,6 @@ public final class RatisLog implements MetadataLog {
     }
 
     @Override
-    public long syncedPosition() {
-        return proposer.committedPosition();
-    }
-
-    @Override
     public <T extends @Nullable Object> T read(Function<Tables, T> reader) {
         lock.lock();
         try {

@@ -137,11 +137,6 @@ class LayoutsTest {
         }
 
         @Override
-        public long syncedPosition() {
-            return Math.min(log.syncedPosition(), syncedMax);
-        }
-
-        @Override
         public <T extends @Nullable Object> T read(Function<Tables, T> reader) {
             return log.read(reader);
         }

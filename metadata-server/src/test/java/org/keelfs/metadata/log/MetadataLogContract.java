@@ -204,8 +204,8 @@ public abstract class MetadataLogContract {
         for (CompletableFuture<Long> sync : syncs) {
             done(sync);
         }
-        assertTrue(log.syncedPosition() >= last);
-        assertEquals(log.syncedPosition(), done(log.sync(last)));
+        assertTrue(done(log.sync(0)) >= last);
+        assertEquals(done(log.sync(0)), done(log.sync(last)));
     }
 
     @Test
@@ -233,7 +233,7 @@ public abstract class MetadataLogContract {
         assertNotNull(log.readCommitted(tables -> tables.entry(InodeId.ROOT, Name.of("a"))));
         log.checkpoint(scratch.resolve("copy"));
         try (var copy = RocksStore.open(scratch.resolve("copy"), StoreBudget.SMALL)) {
-            assertEquals(log.syncedPosition(), copy.position());
+            assertEquals(done(log.sync(0)), copy.position());
             assertNotNull(copy.read(tables -> tables.entry(InodeId.ROOT, Name.of("a"))));
         }
     }
@@ -241,7 +241,7 @@ public abstract class MetadataLogContract {
     @Test
     void aRecordForWhichNoCallerWaitsIsSyncedAllTheSame() {
         long position = done(log.submit(new SetUp())).position();
-        await().until(() -> log.syncedPosition() == position);
+        await().until(() -> done(log.sync(0)) == position);
     }
 
     @Test

@@ -102,7 +102,7 @@ class RaftMemberTest {
         first.raft().handOver();
         assertTrue(log.submit(new Put(200, 1, 0)).isCompletedExceptionally());
         RatisLog next = TestMember.awaitLeader(second, third).getValue();
-        assertEquals(log.syncedPosition(), next.appliedPosition());
+        assertEquals(log.appliedPosition(), next.appliedPosition());
         commit(next, new Put(102, 1, 0));
         awaitVolumes(102, first);
     }
