@@ -94,7 +94,9 @@ public final class SimulatedCluster {
         for (int i = choices.within("nodes", 3, ClusterFiles.NODES_MAX, 3, 4); i > 0; i--) {
             addNode();
         }
-        for (int i = choices.number("mounts", 1, 2, 2, 2, 3, 3); i > 0; i--) {
+        for (int i = choices.within("mounts", 1, 3, choices.isNarrow() ? 2 : 1, 2, 2, 3);
+                i > 0;
+                i--) {
             addMount();
         }
     }

@@ -74,7 +74,9 @@ public final class Applications {
         this.volume = new VolumeModel(choices, journal, cluster.user().uid(), mayLose);
         this.programsPerMount = choices.within("programs", 0, 8, 4, narrow ? 4 : 1, narrow ? 4 : 2);
         this.descriptorsMax = choices.number("descriptors", narrow ? 2 : 1, 2, 4, 4);
-        this.thinkNs = choices.number("think-us", 20, 2_000, narrow ? 2_000 : 50_000, 500_000) * US;
+        int[] thinkUs =
+                narrow ? new int[] {20, 200, 2_000} : new int[] {20, 2_000, 50_000, 500_000};
+        this.thinkNs = choices.within("think-us", 20, 10_000_000, thinkUs) * US;
         this.killsOneIn = choices.within("kills", 0, 1_000, 0, 0, 0, calm ? 0 : 30);
         this.resetsOneIn = choices.within("resets", 0, 1_000, 0, 0, calm ? 0 : 40);
         this.hurryOneIn = choices.number("hurry", 0, 3, 20);
@@ -88,7 +90,7 @@ public final class Applications {
     private void chooseOperations(Choices choices, boolean mayLose) {
         List<Operation> candidates =
                 choices.isNarrow() ? Operation.CONTENDING : List.of(Operation.values());
-        int percent = choices.isNarrow() ? 25 : choices.number("percent", 20, 40, 80);
+        int percent = choices.isNarrow() ? 30 : choices.number("percent", 20, 40, 80);
         for (Operation each : choices.subset("calls", Operation.class, candidates, percent)) {
             operations.addAll(
                     Collections.nCopies(random.nextInt(1, 5) + (choices.isNarrow() ? 2 : 0), each));
