@@ -27,11 +27,11 @@ public final class LeaseHolder {
         LOST
     }
 
-    private static final class LeaseReturn {
+    private static final class ReturnProgress {
         final long number;
         long ioWhileRecalled;
 
-        LeaseReturn(long number) {
+        ReturnProgress(long number) {
             this.number = number;
         }
     }
@@ -48,7 +48,7 @@ public final class LeaseHolder {
     private int calls;
 
     /** The current return, or else the last one. */
-    private LeaseReturn latest = new LeaseReturn(0);
+    private ReturnProgress latest = new ReturnProgress(0);
 
     /** This mount created the inode, and the server has not granted the lease yet. */
     private boolean grantPending;
@@ -215,7 +215,7 @@ public final class LeaseHolder {
 
     private void begin(LeaseMode keepMode) {
         phase = Phase.RECALLED;
-        latest = new LeaseReturn(latest.number + 1);
+        latest = new ReturnProgress(latest.number + 1);
         keep = keepMode;
     }
 
