@@ -31,6 +31,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "scripts/simulate",
         sortOptions = false,
+        customSynopsis = "scripts/simulate [OPTION...] [SEED | FROM..TO]... [NAME=VALUE]...",
         description = {
             "Runs real mounts, storage nodes and metadata servers in one JVM, with random calls and faults, under a seeded scheduler and in virtual time. A seed repeats its run exactly, as long as the code stays the same.",
             ""
@@ -86,7 +87,10 @@ public final class SimulateCommand implements Callable<Integer> {
                     "Add the DEBUG lines of a package or class, such as org.keelfs.client, to the events.")
     String debug = "";
 
-    @Option(names = "--json", description = "Print one JSON object for each run.")
+    @Option(
+            names = "--json",
+            description =
+                    "Print one JSON object for each run. Its field `violation` is empty if the run has passed.")
     boolean json;
 
     @Option(
@@ -108,7 +112,7 @@ public final class SimulateCommand implements Callable<Integer> {
 
     /** Ends the process with the command's exit code. */
     public static void main(String[] arguments) {
-        var command = new CommandLine(new SimulateCommand());
+        var command = new CommandLine(new SimulateCommand()).setUsageHelpWidth(100);
         command.setParameterExceptionHandler(
                 (e, _) -> refuse(e.getMessage() + " (see scripts/simulate --help)"));
         command.setExecutionExceptionHandler(
@@ -168,7 +172,7 @@ public final class SimulateCommand implements Callable<Integer> {
             }
         }
         require(jobs > 0, "--jobs must be at least 1");
-        require(minutes == null || minutes > 0, "--minutes must be above 0");
+        require(minutes == null || minutes >= 0.01, "--minutes must be at least 0.01");
         require(
                 seedCount > 0 || minutes != null,
                 "name a seed or --minutes (see scripts/simulate --help)");

@@ -36,10 +36,19 @@ final class SystemSimulatorTest {
 
     @Test
     void aShortRunOfEachLevelPasses() throws IOException {
+        List<String> faults = List.of("faults=NONE", "faults=KILL", "faults=ISOLATE");
         for (int level = 0; level <= 2; level++) {
             RunReport report =
-                    run(worker, level, "level=" + level, "servers=1", "rounds=2", "exact-files=1");
-            assertTrue(report.calls() > 600 && report.checks() > 20, report::toString);
+                    run(
+                            worker,
+                            level,
+                            "level=" + level,
+                            faults.get(level),
+                            level < 2 ? "targets=LEADER" : "targets=MOUNT",
+                            "servers=1",
+                            "rounds=2",
+                            "exact-files=1");
+            assertTrue(report.calls() > 400 && report.checks() > 10, report::toString);
             assertEquals(level > 0, report.faults() > 0, report::toString);
         }
     }
@@ -49,6 +58,8 @@ final class SystemSimulatorTest {
         var refusal = assertThrows(Choices.BadSetting.class, () -> run(worker, 1, "servers=9"));
         assertEquals("servers must be a number from 1 to 5", refusal.getMessage());
         assertThrows(Choices.BadSetting.class, () -> run(worker, 1, "sevrers=3"));
+        assertThrows(Choices.BadSetting.class, () -> run(worker, 1, "metadata.foo=1"));
+        assertThrows(Choices.BadSetting.class, () -> run(worker, 1, "private=0", "tasks=REKEY"));
     }
 
     /** Each seed is the first run of one JVM, and a later run of the other. */

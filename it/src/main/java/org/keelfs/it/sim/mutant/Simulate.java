@@ -45,7 +45,13 @@ public final class Simulate implements Callable<Integer> {
     /** Ends the process with the command's exit code. */
     public static void main(String[] arguments) {
         var command = new CommandLine(new Simulate());
-        command.setParameterExceptionHandler((e, _) -> refuse(String.valueOf(e.getMessage())));
+        command.setParameterExceptionHandler(
+                (e, _) ->
+                        refuse(
+                                String.valueOf(e.getMessage())
+                                        .replaceAll(
+                                                "expected one of .*",
+                                                "docs/TESTING.md lists them")));
         System.exit(command.execute(arguments));
     }
 
@@ -59,6 +65,10 @@ public final class Simulate implements Callable<Integer> {
         for (String range : ranges) {
             if (!range.matches("\\d{1,18}(\\.\\.\\d{1,18})?")) {
                 return refuse("'" + range + "' is neither a seed nor FROM..TO");
+            }
+            String[] ends = range.split("\\.\\.", 2);
+            if (Long.parseLong(ends[0]) > Long.parseLong(ends[ends.length - 1])) {
+                return refuse("the range " + range + " is empty");
             }
         }
         return ranges.stream().mapToLong(this::play).sum() > 0 ? 1 : 0;

@@ -102,6 +102,10 @@ public final class FaultInjector {
             targets.addAll(List.of(Target.MOUNT, Target.MOUNT));
         }
         this.oneWriter = choices.flag("one-writer", level == 2 ? 20 : 0);
+        choices.exclude("faults", kinds, _ -> level == 0, "level=1 or level=2");
+        if (level == 1 && targets.equals(List.of(Target.MOUNT))) {
+            choices.exclude("faults", kinds, FaultKind::silences, "level=2 to hit a mount");
+        }
     }
 
     /**

@@ -20,6 +20,8 @@ import org.keelfs.cli.Keelfs;
 import org.keelfs.cli.host.LoginFiles;
 import org.keelfs.cli.session.AdminConfig;
 import org.keelfs.cli.session.AdminConnection;
+import org.keelfs.client.mount.MountConfig;
+import org.keelfs.config.ConfigException;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.it.system.host.Choices;
 import org.keelfs.it.system.host.Journal;
@@ -27,7 +29,9 @@ import org.keelfs.it.system.host.SeededScheduler;
 import org.keelfs.it.system.host.VirtualHost;
 import org.keelfs.it.system.host.VirtualProcess;
 import org.keelfs.it.system.host.VirtualTime;
+import org.keelfs.metadata.MetadataConfig;
 import org.keelfs.model.Caller;
+import org.keelfs.node.StorageNodeConfig;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 
 /** The real metadata servers, storage nodes and mounts of a run, each on a host of its own. */
@@ -120,11 +124,21 @@ public final class SimulatedCluster {
     /**
      * Adds the user's settings, such as metadata.lease-term for a role or node2.rack for a host.
      */
-    private Path configure(String role, String name, Map<String, String> settings) {
+    private Path configure(
+            String role, Class<? extends Record> type, String name, Map<String, String> settings) {
         var all = new TreeMap<>(settings);
         all.putAll(choices.withPrefix(role + "."));
         all.putAll(choices.withPrefix(name + "."));
-        return files.configure(name, all);
+        Path config = files.configure(name, all);
+        if (!all.equals(settings)) {
+            try {
+                var _ = ConfigFile.load(config, type);
+            } catch (ConfigException e) {
+                throw new Choices.BadSetting(
+                        String.valueOf(e.getMessage()).replace(config.toString(), name));
+            }
+        }
+        return config;
     }
 
     /** Configures another metadata server, which joins the group when it is started. */
@@ -148,7 +162,10 @@ public final class SimulatedCluster {
                     leader + " 127.0.0.1 700" + leader.substring(8) + "\n");
         }
         servers.add(
-                ServerHost.ofServer(newHost(name), configure("metadata", name, settings), journal));
+                ServerHost.ofServer(
+                        newHost(name),
+                        configure("metadata", MetadataConfig.class, name, settings),
+                        journal));
         return servers.getLast();
     }
 
@@ -172,7 +189,11 @@ public final class SimulatedCluster {
                         "-1",
                         "segment",
                         "16M");
-        nodes.add(ServerHost.ofNode(newHost(name), configure("node", name, settings), journal));
+        nodes.add(
+                ServerHost.ofNode(
+                        newHost(name),
+                        configure("node", StorageNodeConfig.class, name, settings),
+                        journal));
         return nodes.getLast();
     }
 
@@ -189,7 +210,7 @@ public final class SimulatedCluster {
             settings.put("key", login.key().toString());
             settings.put("password-file", login.secret(VOLUME).toString());
         }
-        Path config = configure("mount", name, settings);
+        Path config = configure("mount", MountConfig.class, name, settings);
         mounts.add(new MountHost(newHost(name), config, journal, random.split(), user()));
         return mounts.getLast();
     }

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -119,6 +120,20 @@ public final class Choices {
                     }
                 });
         return found;
+    }
+
+    /**
+     * Removes the values that do not fit this run from a setting's list.
+     *
+     * @param needs the settings with which they would fit, for the user
+     * @throws BadSetting if the user has asked for one of them
+     */
+    public <E> void exclude(String name, List<E> values, Predicate<E> unfit, String needs) {
+        if (isOverridden(name) && values.stream().anyMatch(unfit)) {
+            String asked = join(values.stream().filter(unfit).distinct(), ",");
+            throw new BadSetting("%s=%s needs %s".formatted(name, asked, needs));
+        }
+        values.removeIf(unfit);
     }
 
     /** Whether the user has given this setting. */

@@ -94,12 +94,17 @@ public final class Administrator {
         this.tasksInARow = choices.number("tasks-in-a-row", 1, 1, 4);
         this.quotaMib = choices.number("quota-mib", 0, 0, 0, 0, 0, 6, 400, 100_000);
         this.calm = choices.level() == 0;
-        tasks.remove(cluster.isPrivate() ? Task.QUOTA : Task.REKEY);
+        if (cluster.isPrivate()) {
+            choices.exclude("tasks", tasks, Task.QUOTA::equals, "private=0");
+        } else {
+            choices.exclude("tasks", tasks, Task.REKEY::equals, "private=1");
+        }
         if (cluster.isPrivate() && !choices.isOverridden("tasks")) {
             tasks.add(Task.REKEY);
         }
         if (faults.hasOneWriter()) {
-            tasks.retainAll(List.of(Task.STATUS, Task.FSCK, Task.PACK, Task.DRAIN, Task.GROUP));
+            var harmless = List.of(Task.STATUS, Task.FSCK, Task.PACK, Task.DRAIN, Task.GROUP);
+            choices.exclude("tasks", tasks, task -> !harmless.contains(task), "one-writer=0");
         }
     }
 

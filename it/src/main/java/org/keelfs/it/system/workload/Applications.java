@@ -100,10 +100,11 @@ public final class Applications {
             operations.addAll(Collections.nCopies(4 * operations.size(), Operation.APPLICATION));
         }
         if (mayLose) {
-            operations.removeIf(Operation.SECTOR::equals); // The checker knows of no losses.
+            // The checker knows of no losses.
+            choices.exclude("calls", operations, Operation.SECTOR::equals, "level=0 or level=1");
         }
         if (!cluster.user().isRoot()) {
-            operations.removeIf(Operation.CHOWN::equals);
+            choices.exclude("calls", operations, Operation.CHOWN::equals, "limited=0");
         }
     }
 
