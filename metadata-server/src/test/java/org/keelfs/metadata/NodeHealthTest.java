@@ -156,6 +156,25 @@ final class NodeHealthTest {
         assertTrue(reply.getMessage().contains(why), reply.getMessage());
     }
 
+    /** Mounts take an incomplete figure of zero for unknown, and would allocate any size. */
+    @Test
+    void theFreeSpaceIsKnownAfterARestartAlthoughANodeIsDead() throws IOException {
+        server.registerNodes(4);
+        server.restart();
+        mount.reconnect();
+        mount.renew(true);
+        server.registerNodes(3);
+        var request = StatfsRequest.newBuilder().setSession(mount.session).build();
+        Awaitility.await()
+                .atMost(Duration.ofSeconds(30))
+                .pollInSameThread()
+                .ignoreExceptions()
+                .until(
+                        () ->
+                                !mount.ask(RpcMethod.STATFS, request, StatfsReply.parser())
+                                        .getIncomplete());
+    }
+
     private long freeBytes() {
         var request = StatfsRequest.newBuilder().setSession(mount.session).build();
         return mount.ask(RpcMethod.STATFS, request, StatfsReply.parser()).getFreeBytes();

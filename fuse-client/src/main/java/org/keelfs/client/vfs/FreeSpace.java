@@ -27,9 +27,6 @@ final class FreeSpace {
     /** Programs go on with the last figure when the metadata server is away. */
     private static final long ANSWER_NS = 1_000_000_000;
 
-    /** Stands for the free space while the nodes that could provide some have not reported. */
-    private static final long UNKNOWN = -1;
-
     private record Question(long waitsUntilNs, long askedNs, CompletableFuture<?> answered) {}
 
     private final FileData data;
@@ -52,20 +49,11 @@ final class FreeSpace {
 
     /** Whether df(1) shows no free space. Asks again before it says so. */
     boolean isGone(Call call) {
-        return lacks(call, 1);
-    }
-
-    /** Whether less than this is known to be free. Asks again before it says so. */
-    boolean lacks(Call call, long neededBytes) {
-        if (mayFit(neededBytes, bytes(call, recent(VALID_NS)))) {
+        if (bytes(call, recent(VALID_NS)) > 0) {
             return false;
         }
         call.beforeWait();
-        return !mayFit(neededBytes, bytes(call, recent(0)));
-    }
-
-    private static boolean mayFit(long neededBytes, long free) {
-        return free == UNKNOWN || free >= neededBytes;
+        return bytes(call, recent(0)) == 0;
     }
 
     private long bytes(Call call, Question question) {
@@ -85,8 +73,7 @@ final class FreeSpace {
 
     /** A restarted server knows no free space before the nodes report. That is no full cluster. */
     private void learn(StatfsReply reply) {
-        freeBytes =
-                reply.getIncomplete() && reply.getFreeBytes() == 0 ? UNKNOWN : reply.getFreeBytes();
+        freeBytes = Math.max(reply.getFreeBytes(), reply.getIncomplete() ? 1 : 0);
     }
 
     private Question recent(long ageMaxNs) {

@@ -43,7 +43,6 @@ final class SpaceOperations {
     private final InodeReader reader;
     private final FileOperations files;
     private final WriteBacks writeBacks;
-    private final FreeSpace freeSpace;
     private volatile long statfsAtNs;
     private volatile StatfsReply statfs = StatfsReply.getDefaultInstance();
 
@@ -53,8 +52,7 @@ final class SpaceOperations {
             NamespaceClient namespace,
             KernelCache kernel,
             FileOperations files,
-            WriteBacks writeBacks,
-            FreeSpace freeSpace) {
+            WriteBacks writeBacks) {
         this.data = parts.data();
         this.states = parts.states();
         this.quotas = parts.quotas();
@@ -64,7 +62,6 @@ final class SpaceOperations {
         this.reader = parts.reader();
         this.files = files;
         this.writeBacks = writeBacks;
-        this.freeSpace = freeSpace;
     }
 
     FileSystemStatistics statfs(Call call) {
@@ -94,7 +91,7 @@ final class SpaceOperations {
                 files.beforeWrite(call, state, handle);
                 OwnedFile file = state.owned();
                 long end = offset + length;
-                fallocateLocked(call, inode, file, zeroes, keepSize, offset, end);
+                fallocateLocked(inode, file, zeroes, keepSize, offset, end);
                 files.checkStillOwned(state, file);
                 file.onWrite(keepSize ? 0 : end, clock.wallNs(), call.mustKillSuidGid());
                 room.use();
@@ -126,7 +123,6 @@ final class SpaceOperations {
     }
 
     private void fallocateLocked(
-            Call call,
             InodeId inode,
             OwnedFile file,
             boolean zeroes,
@@ -141,14 +137,17 @@ final class SpaceOperations {
             if (file.trimBound() > size) {
                 files.trimBehind(inode, file);
             }
-            checkFree(call, end - size);
+            checkFree(end - size);
         } else if (!zeroes) {
-            checkFree(call, end - offset);
+            checkFree(end - offset);
         }
     }
 
-    private void checkFree(Call call, long bytes) {
-        if (freeSpace.lacks(call, bytes)) {
+    private void checkFree(long bytes) {
+        StatfsReply space = namespace.statfs();
+        // A restarted server knows of no space until enough nodes have reported.
+        boolean unknown = space.getIncomplete() && space.getFreeBytes() == 0;
+        if (!unknown && space.getFreeBytes() < bytes) {
             throw new FsException(Errno.ENOSPC);
         }
     }

@@ -168,7 +168,7 @@ public final class Vfs implements FileSystem {
         var atClose = new CloseWriteBack(parts, sizes, session::execute, options.syncClose());
         this.closes = new CloseOperations(parts, handles, kept, freeSpace, atClose);
         this.files = new FileOperations(parts, clock, handles, kernel, sizes, locks, freeSpace);
-        this.space = new SpaceOperations(parts, clock, meta, kernel, files, sizes, freeSpace);
+        this.space = new SpaceOperations(parts, clock, meta, kernel, files, sizes);
         this.copies = new CopyOperations(parts, files, sizes, chunkBytes);
         this.delegation = new DirectoryDelegation(leases, writer, directories);
         this.names =

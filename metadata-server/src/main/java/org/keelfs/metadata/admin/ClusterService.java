@@ -270,7 +270,7 @@ public final class ClusterService {
 
     /** Space for a user of the volume: bytes of files, of which free ones can really be placed. */
     public void statfs(RpcRequest rpc, int volume) {
-        if (nodes.awaitsRegistrations(clock.nanoTime())) {
+        if (nodes.expectsReports(clock.nanoTime())) {
             // An answer would show a full or much smaller cluster. The mount asks again.
             rpc.fail(RpcStatus.BUSY, "storage nodes have yet to report their space");
             return;
@@ -285,7 +285,7 @@ public final class ClusterService {
                         .setFreeBytes(free)
                         .setInodes(inodes + INODES_FREE)
                         .setInodesFree(INODES_FREE)
-                        .setIncomplete(!nodes.haveAllReported())
+                        .setIncomplete(!nodes.haveReported(replicas))
                         .build());
     }
 }

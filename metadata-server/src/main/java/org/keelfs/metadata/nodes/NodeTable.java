@@ -781,6 +781,20 @@ public final class NodeTable {
         return nowNs - listensSinceNs < silenceNs && !haveAllReported();
     }
 
+    /** Like {@link #awaitsRegistrations}, but for a few seconds at most, since programs wait. */
+    public boolean expectsReports(long nowNs) {
+        return awaitsRegistrations(nowNs) && nowNs - listensSinceNs < FIND_LEADER_NS;
+    }
+
+    /** Whether all nodes, or at least this many, have reported their space since the start. */
+    public boolean haveReported(int count) {
+        return haveAllReported()
+                || nodes.values().stream()
+                                .filter(n -> !n.row.gone() && n.report.totalBytes() > 0)
+                                .count()
+                        >= count;
+    }
+
     /** Bytes in use on the disks of all nodes, by their last reports. */
     public long usedBytes() {
         return nodes.values().stream()
