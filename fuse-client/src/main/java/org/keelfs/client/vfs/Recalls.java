@@ -320,6 +320,8 @@ final class Recalls implements RecallTarget {
             if (file != null && lost) {
                 lostFiles.keep(inode, file.size(), whole);
                 states.onLost(inode);
+            } else if (isUnreachable(state)) {
+                data.markDeleted(inode);
             }
         }
         boolean _ = data.abandon(inode);
