@@ -2,6 +2,7 @@ package org.keelfs.client.vfs;
 
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -43,6 +44,7 @@ import org.keelfs.schema.InodeRow;
 import org.keelfs.wire.AttributesCodec;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
 import org.keelfs.wire.proto.MetadataProto.LookupReply;
+import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 
 /** lookup, and all calls that create names. */
 final class NamespaceOperations {
@@ -429,7 +431,8 @@ final class NamespaceOperations {
     /**
      * The server pins the new file, and only its reply names the inode. So the call goes on after
      * its program is killed or has timed out. The adapter then closes the handle, which ends the
-     * pin.
+     * pin. A caller that cannot be answered early, such as {@code keelfs put}, must not wait
+     * without limit. Its pin ends with its session.
      */
     Created createUnnamed(Call call, InodeId parent, int mode, int flags) {
         call.beforeWait();
@@ -447,17 +450,14 @@ final class NamespaceOperations {
                         0);
         try (Reservation room = quotas.newInode(call, parent);
                 var use = new AwaitedUse()) {
-            Attributes attributes =
-                    writer.submitToTheEnd(
-                                    call.job(),
-                                    List.of(writer.issue(call.caller(), create)),
-                                    Call::answerEarly,
-                                    reply ->
-                                            learnCreated(
-                                                    reply.getResults(0), parent, null, null, use))
-                            .getFirst()
-                            .orThrow()
-                            .inodeOrThrow();
+            List<IssuedCommand> commands = List.of(writer.issue(call.caller(), create));
+            Consumer<SubmitReply> learn =
+                    reply -> learnCreated(reply.getResults(0), parent, null, null, use);
+            List<CommandOutcome> outcomes =
+                    Call.EARLY_ANSWER.isBound()
+                            ? writer.submitToTheEnd(call.job(), commands, Call::answerEarly, learn)
+                            : writer.submit(call.job(), commands, learn);
+            Attributes attributes = outcomes.getFirst().orThrow().inodeOrThrow();
             room.use();
             try (FileState state = states.locked(attributes.inode())) {
                 state.handles.pinned(true);

@@ -240,6 +240,12 @@ class InterruptedChangeTest {
         assertFalse(server.knows(assertInstanceOf(PinCommand.class, last).inode()));
     }
 
+    /** A command such as {@code keelfs put} has no adapter that could answer it early. */
+    @Test
+    void anInterruptEndsTheCreationOfATemporaryFileWithoutAnAdapter() throws InterruptedException {
+        kill(() -> vfs.createUnnamed(CALL, InodeId.ROOT, 0600, OpenFlags.READ_WRITE));
+    }
+
     /** Another mount has just removed the file, so open(2) has to pin it. */
     @Test
     void aKilledOpenOfARemovedFileLeavesNoPin() throws InterruptedException {
