@@ -10,17 +10,6 @@ import org.keelfs.model.InodeId;
  * blocks.
  */
 public interface AuditSink {
-    /** Records nothing, for tests of other subjects. */
-    AuditSink NONE =
-            new AuditSink() {
-                @Override
-                public void onRefused(Session session, String action, InodeId inode, Errno errno) {}
-
-                @Override
-                public void onEvent(
-                        String who, String action, String detail, @Nullable Errno errno) {}
-            };
-
     /**
      * The server has refused a call of a session for lack of a right.
      *
