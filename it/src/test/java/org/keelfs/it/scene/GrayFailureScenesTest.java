@@ -266,6 +266,21 @@ final class GrayFailureScenesTest {
         awaitRecovery(run);
     }
 
+    /** Only a registered node gets the instructions to drop chunks, which free its disk. */
+    @Scene(ONE_SERVER)
+    void aNodeWithoutAFreeByteRegistersWithARestartedServer(Simulation run) {
+        createFiles(run, FILE_BYTES);
+        new ClusterWatch(run).awaitReplicated();
+        ServerHost full = run.cluster().nodes().getLast();
+        String registered = full + " INFO MetadataLink registered";
+        try (var _ = run.faults().beginCustom(FaultKind.FULL_DISK, full, full.fillDisk(0))) {
+            run.faults().begin(FaultKind.KILL, run.cluster().leader()).close();
+            assertTrue(VirtualTime.await(60 * S, () -> run.journal().count(registered) > 1));
+            full.kill(); // The next start must accept the identity that it has just saved.
+        }
+        awaitRecovery(run);
+    }
+
     @Scene(ONE_SERVER)
     void aSlowNodeCatchesUpBeforeTheNextOneMayLeave(Simulation run) {
         SimulatedCluster cluster = run.cluster();

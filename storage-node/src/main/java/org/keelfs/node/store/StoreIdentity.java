@@ -135,11 +135,16 @@ public record StoreIdentity(
     /**
      * The metadata server knows this start. Saves that.
      *
+     * <p>A running node must be able to register again on a full disk, because only a registered
+     * node is told to drop chunks. The file then keeps its length, which is less than a disk
+     * sector, so it can be overwritten atomically. PostgreSQL updates pg_control in the same way.
+     *
      * @param told from the server; the store never forgets where it was non-voting
      */
     StoreIdentity registered(StoreFiles files, int number, NonVoting told, long drawn)
             throws IOException {
-        return new StoreIdentity(
+        var next =
+                new StoreIdentity(
                         identity,
                         logSeed,
                         false,
@@ -147,8 +152,18 @@ public record StoreIdentity(
                         NO_END,
                         drawn,
                         number,
-                        List.of(start()))
-                .saved(files);
+                        List.of(start()));
+        try {
+            next.writeTo(files, NEW_NAME);
+        } catch (IOException e) {
+            if (starts.size() > 1) {
+                throw e;
+            }
+            next.writeTo(files, NAME);
+            return next;
+        }
+        publish(files);
+        return next;
     }
 
     /** Random id of this start. */
@@ -212,6 +227,17 @@ public record StoreIdentity(
     }
 
     private StoreIdentity saved(StoreFiles files) throws IOException {
+        writeTo(files, NEW_NAME);
+        publish(files);
+        return this;
+    }
+
+    private static void publish(StoreFiles files) throws IOException {
+        files.rename(NEW_NAME, NAME);
+        files.syncDirectory();
+    }
+
+    private void writeTo(StoreFiles files, String name) throws IOException {
         var out = ByteBuffer.allocate(BYTES_MIN + 8 * starts.size()).order(ByteOrder.LITTLE_ENDIAN);
         out.putInt(MAGIC).putInt(0).putInt(FORMAT).putInt(logDamaged ? 1 : 0);
         out.put(identity).put(logSeed);
@@ -225,19 +251,18 @@ public record StoreIdentity(
         starts.forEach(out::putLong);
         out.putInt(4, checksum(out.array()));
         out.flip();
-        try (var file = files.open(NEW_NAME)) {
-            file.truncate(0);
+        try (var file = files.open(name)) {
+            if (file.size() > out.limit()) {
+                file.truncate(out.limit());
+            }
             var buffers = new ByteBuffer[] {out};
             while (out.hasRemaining()) {
                 if (file.write(buffers, 1, out.position()) <= 0) {
-                    throw new IOException("no bytes written to '" + NEW_NAME + "'");
+                    throw new IOException("no bytes written to '" + name + "'");
                 }
             }
             file.sync();
         }
-        files.rename(NEW_NAME, NAME);
-        files.syncDirectory();
-        return this;
     }
 
     private static int checksum(byte[] bytes) {
