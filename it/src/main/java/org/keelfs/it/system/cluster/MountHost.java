@@ -226,8 +226,12 @@ public final class MountHost implements ClusterMember {
                 host::name);
     }
 
-    boolean mayLogError(VirtualHost logging, String format) {
-        return logging.equals(host) && hasBeenAbsent() && LOSS.matcher(format).matches();
+    /** A flush for a snapshot also names a file whose lease is broken while the flush waits. */
+    boolean mayLogError(VirtualHost logging, String format, String message) {
+        boolean reportsLoss =
+                LOSS.matcher(format).matches()
+                        || message.matches("i\\d+: not flushed: i\\d+: its lease is gone");
+        return logging.equals(host) && hasBeenAbsent() && reportsLoss;
     }
 
     @Override

@@ -339,7 +339,7 @@ public final class SimulatedCluster {
         boolean excused =
                 error.isEmpty()
                         || expectedErrors.stream().anyMatch(error::contains)
-                        || mounts.stream().anyMatch(each -> each.mayLogError(host, error))
+                        || mounts.stream().anyMatch(each -> each.mayLogError(host, error, message))
                         || servers.stream().anyMatch(each -> each.mayLogError(host))
                         || nodes.stream().anyMatch(each -> each.mayLogError(host));
         if (!excused) {

@@ -74,7 +74,10 @@ public final class FuseConnection {
         files = mounted;
     }
 
-    /** Sends SIGKILL to the process of one in so many requests that wait; to none with 0. */
+    /**
+     * Sends SIGKILL to the process of one in so many requests that wait, and of half of those that
+     * hang; to none with 0.
+     */
     public void killWaitingProcesses(int oneIn) {
         killsOneIn = oneIn;
     }
@@ -161,21 +164,30 @@ public final class FuseConnection {
         }
     }
 
+    /**
+     * Most requests have their reply long before the daemon gives up on a killed one. So every
+     * other process is also killed if its request hangs, as an impatient user would do.
+     */
     private void maybeKill(Request request) {
-        if (killsOneIn == 0
-                || UNINTERRUPTIBLE.contains(request.name)
-                || random.nextInt(killsOneIn) > 0) {
+        if (killsOneIn == 0 || UNINTERRUPTIBLE.contains(request.name)) {
             return;
         }
+        if (random.nextInt(killsOneIn) == 0) {
+            killAfter(request, VirtualTime.between(random, 10 * US, 10 * MS));
+        } else if (random.nextBoolean()) {
+            killAfter(request, VirtualTime.between(random, 200 * MS, 3_000 * MS));
+        }
+    }
+
+    private void killAfter(Request request, long delayNs) {
         Thread server = Thread.currentThread();
         Runnable kill =
                 () -> {
-                    if (!request.reply.isDone()) {
+                    if (killsOneIn > 0 && !request.reply.isDone()) {
                         journal.add("SIGKILL " + request.text);
                         server.interrupt();
                     }
                 };
-        long delayNs = VirtualTime.between(random, 10 * US, 10 * MS);
         var _ = SeededScheduler.active().startLater(kill, delayNs);
     }
 

@@ -77,7 +77,7 @@ public final class Applications {
         int[] thinkUs =
                 narrow ? new int[] {20, 200, 2_000} : new int[] {20, 2_000, 50_000, 500_000};
         this.thinkNs = choices.within("think-us", 20, 10_000_000, thinkUs) * US;
-        this.killsOneIn = choices.within("kills", 0, 1_000, 0, 0, 0, calm ? 0 : 30);
+        this.killsOneIn = choices.within("kills", 0, 1_000, 0, 0, calm ? 0 : 30);
         this.resetsOneIn = choices.within("resets", 0, 1_000, 0, 0, calm ? 0 : 40);
         this.hurryOneIn = choices.number("hurry", 0, 3, 20);
         this.errors = new ErrorCheck(journal, faults, killsOneIn > 0);
