@@ -330,7 +330,7 @@ public final class InodeReader {
                         reply.getXattrsList(),
                         reply.getXattrsComplete(),
                         reply.getSymlinkTarget());
-        keep(reply.getLease(), fetched);
+        keepSettled(reply.getLease(), fetched);
     }
 
     /** Caches what came with a grant that is held now. On the event loop. */

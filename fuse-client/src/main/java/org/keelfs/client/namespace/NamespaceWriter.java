@@ -293,9 +293,11 @@ public final class NamespaceWriter {
             List<IssuedCommand> commands, List<CommandResult> results) {
         List<CommandOutcome> outcomes = results.stream().map(CommandCodec::decode).toList();
         for (int i = 0; i < outcomes.size(); i++) {
-            changed(outcomes.get(i)).forEach(cache::update);
-            if (commands.get(i).command() instanceof PinCommand pin
-                    && outcomes.get(i).errno() == null) {
+            if (!(commands.get(i).command() instanceof PinCommand pin)) {
+                changed(outcomes.get(i)).forEach(cache::update);
+            } else if (outcomes.get(i).errno() == null) {
+                // A pin changes no attribute, and its reply may lack an access time that was queued
+                // meanwhile.
                 synchronized (this) {
                     local.learnPin(pin.inode(), pin.pinned());
                 }
@@ -309,12 +311,18 @@ public final class NamespaceWriter {
                 .filter(Objects::nonNull);
     }
 
-    /** Drops the changed inodes: their old state may have been cached since the caller gave up. */
+    /**
+     * Drops the changed and the removed inodes: their old state may have been cached since the
+     * caller gave up.
+     */
     private void forgetChanged(SubmitReply reply) {
-        reply.getResultsList().stream()
-                .map(CommandCodec::decode)
-                .flatMap(NamespaceWriter::changed)
-                .forEach(attributes -> cache.forget(attributes.inode()));
+        for (CommandResult result : reply.getResultsList()) {
+            CommandOutcome outcome = CommandCodec.decode(result);
+            changed(outcome).forEach(attributes -> cache.forget(attributes.inode()));
+            if (outcome.gone() instanceof InodeId gone) {
+                cache.forget(gone);
+            }
+        }
     }
 
     /**
