@@ -59,6 +59,7 @@ import org.keelfs.metadata.service.MountService;
 import org.keelfs.metadata.service.NeededNodesService;
 import org.keelfs.metadata.service.NodeService;
 import org.keelfs.metadata.service.ReadService;
+import org.keelfs.metadata.service.RecallExcuses;
 import org.keelfs.metadata.service.ResumeService;
 import org.keelfs.metadata.service.ServerDisk;
 import org.keelfs.metadata.service.SessionEnds;
@@ -198,9 +199,10 @@ final class TermServices {
         var locks = new LockDriver(lockTable, sessions, clock);
         var removals = new RemovalDriver(log, executor);
         var missedWrites = new MissedWriteTracker(log, clock, table, lockTable, nodes, this::store);
+        var excuses = new RecallExcuses(context, nodes, disk);
         var ends =
                 new SessionEnds(
-                        context, epochs, nodes, sessions, table, locks, removals, missedWrites);
+                        context, epochs, excuses, sessions, table, locks, removals, missedWrites);
         var neighbours = new Neighbours(log);
         leases = new LeaseDriver(table, clock, ends, neighbours, executor);
 

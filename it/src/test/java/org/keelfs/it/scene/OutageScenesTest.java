@@ -2,13 +2,18 @@ package org.keelfs.it.scene;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.keelfs.it.system.host.VirtualTime.MS;
 import static org.keelfs.it.system.host.VirtualTime.S;
 
 import org.junit.jupiter.api.Tag;
+import org.keelfs.client.api.AttributeChange;
 import org.keelfs.it.cluster.Tags;
 import org.keelfs.it.system.Simulation;
 import org.keelfs.it.system.cluster.FaultKind;
+import org.keelfs.it.system.cluster.MountHost;
+import org.keelfs.it.system.cluster.ServerHost;
 import org.keelfs.it.system.host.VirtualTime;
+import org.keelfs.it.system.kernel.Descriptor;
 
 /** The only metadata server is away. */
 @Tag(Tags.EXTENDED)
@@ -22,5 +27,47 @@ final class OutageScenesTest {
         }
         assertTrue(run.applications().awaitBudget(0, 60 * S));
         assertEquals(0, run.journal().count("suspended"));
+    }
+
+    /** The mount cannot return its lease, because the server itself holds its commands back. */
+    @Scene("programs=0")
+    void aFullDiskOfTheServerSuspendsNoMount(Simulation run) throws InterruptedException {
+        var shell = MountShell.on(run, 1);
+        shell.mkdir("own");
+        for (int i = 0; i < 12; i++) {
+            shell.append("own/" + i, "x"); // The mount takes the directory over.
+        }
+        ServerHost server = run.cluster().leader();
+        Thread reader;
+        try (var _ =
+                run.faults().beginCustom(FaultKind.FULL_DISK, server, server.fillDisk(20 << 20))) {
+            shell.mkdir("own/queued");
+            reader = Thread.startVirtualThread(() -> MountShell.on(run, 2).inode("own/queued"));
+            VirtualTime.sleep(50 * S);
+        }
+        reader.join();
+        new ClusterWatch(run).assertNoSessionEnded();
+    }
+
+    /** The reply to a pin shows the access time from before the queued one. */
+    @Scene("programs=0")
+    void aLateReplyToAPinCausesNoFalseLoss(Simulation run) {
+        MountHost mount = run.cluster().mounts().getFirst();
+        var shell = MountShell.on(run, 1);
+        shell.append("file", "x");
+        try (Descriptor file = shell.open("file")) {
+            VirtualTime.sleep(4 * S);
+            try (var _ = run.faults().begin(FaultKind.PAUSE, run.cluster().leader())) {
+                VirtualTime.sleep(3 * S); // A file is pinned when it has been open for 5 s.
+                file.read(0, 4 * MountShell.KIB);
+                for (int i = 0; i < 5; i++) { // Each fifth round sends access times.
+                    mount.process().spawn("hurried", mount.stack().vfs()::sendSettled);
+                }
+                VirtualTime.sleep(100 * MS);
+            }
+            VirtualTime.sleep(S);
+            shell.process().setAttributes(file.inode(), "chmod", AttributeChange.ofMode(0600));
+            file.fsync(false);
+        }
     }
 }

@@ -18,7 +18,7 @@ import org.keelfs.schema.VolumeRow;
  * Decides whether a session that renews may take longer with a recall. Confined to the service's
  * executor.
  */
-record RecallExcuses(ServiceContext context, NodeTable nodes) {
+public record RecallExcuses(ServiceContext context, NodeTable nodes, ServerDisk disk) {
     /** A session below the role root may lie about its progress. */
     private static final long LIMITED_NS_MAX = 120_000_000_000L;
 
@@ -27,6 +27,10 @@ record RecallExcuses(ServiceContext context, NodeTable nodes) {
 
     /** See {@link org.keelfs.lease.LeaseEffects#excuses}. */
     boolean hold(Session session, InodeId inode, boolean progressed, long waitedNs) {
+        if (disk.isNearlyExhausted()) {
+            return true; // This server may be holding back the commands that must precede the
+                         // return.
+        }
         boolean believed =
                 progressed && (!session.rights().isLimited() || waitedNs < LIMITED_NS_MAX);
         return context.log()

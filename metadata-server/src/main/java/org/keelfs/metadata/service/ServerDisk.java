@@ -57,7 +57,12 @@ public final class ServerDisk {
                                                 || c.hasLink()
                                                 || c.hasSetXattr()
                                                 || c.hasClone())
-                && usableBytes() < reserveBytes / LAST_SHARE;
+                && isNearlyExhausted();
+    }
+
+    /** Whether so little of the reserve is left that some batches have to wait. */
+    boolean isNearlyExhausted() {
+        return usableBytes() < reserveBytes / LAST_SHARE;
     }
 
     private long usableBytes() {

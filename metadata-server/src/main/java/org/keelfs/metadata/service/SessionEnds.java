@@ -19,7 +19,6 @@ import org.keelfs.metadata.lock.LockDriver;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.MissedWriteTracker;
-import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.metadata.transaction.EndSessionTransaction;
@@ -76,7 +75,7 @@ public final class SessionEnds implements LeaseDriver.Port {
     public SessionEnds(
             ServiceContext context,
             Epochs epochs,
-            NodeTable nodes,
+            RecallExcuses excuses,
             Sessions sessions,
             LeaseTable table,
             LockDriver locks,
@@ -87,7 +86,7 @@ public final class SessionEnds implements LeaseDriver.Port {
         this.executor = context.executor();
         this.clock = context.clock();
         this.epochs = epochs;
-        this.excuses = new RecallExcuses(context, nodes);
+        this.excuses = excuses;
         this.sessions = sessions;
         this.table = table;
         this.locks = locks;
