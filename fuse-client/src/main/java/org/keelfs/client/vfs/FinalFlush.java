@@ -129,6 +129,9 @@ public final class FinalFlush {
         try {
             step.run();
         } catch (FsException e) {
+            if (e.errno() == Errno.EINTR) {
+                throw e; // The caller was killed. Nothing is wrong with this file.
+            }
             LOG.error("{}: not flushed: {}", inode, e.getMessage());
             failures.add(e);
         }
