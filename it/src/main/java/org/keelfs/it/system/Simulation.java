@@ -56,6 +56,7 @@ public final class Simulation {
     private final int restartsPerRound;
     private final int preemptionSpacing;
     private final long preemptionNs;
+    private final int slowThreadsOneIn;
 
     /**
      * Chooses all settings.
@@ -78,6 +79,12 @@ public final class Simulation {
         this.restartsPerRound = choices.within("restarts", 0, 100, 0, restarts ? 4 : 0);
         this.preemptionSpacing = choices.number("preemption-spacing", 0, 8, 64, 64);
         this.preemptionNs = choices.number("preemption-us", 100, 2_000, 20_000) * US;
+        this.slowThreadsOneIn =
+                choices.within(
+                        "slow-threads",
+                        0,
+                        1_000,
+                        restartsPerRound > 0 ? new int[] {3} : new int[] {0, 5, 50});
         choices.requireAllOverridesUsed();
     }
 
@@ -106,12 +113,15 @@ public final class Simulation {
         try {
             Thread.startVirtualThread(new ProgressCheck(this));
             Thread.startVirtualThread(new LeaseAgreement(this));
+            Thread.startVirtualThread(new LeaseExclusion(this));
             cluster.start();
             applications.prepare();
             administrator.prepare();
             if (preemptionSpacing > 0) {
                 Preemption.enable(preemptionSpacing, preemptionNs);
             }
+            // After a restart, calls are repeated with pauses of 20 ms and more.
+            Preemption.slowDownThreads(slowThreadsOneIn, restartsPerRound > 0 ? 200 * MS : 10 * MS);
             applications.start();
             script.play(this);
             administrator.awaitTasks();
@@ -145,14 +155,28 @@ public final class Simulation {
         }
     }
 
-    /** The races of a reclaim need many restarts in the middle of calls, but no long ones. */
+    /**
+     * The races of a reclaim need many restarts in the middle of calls, but no long ones. A reclaim
+     * that has to be repeated after a reset is easily overtaken by the mount's other requests.
+     */
     private void restartRepeatedly() {
-        for (int i = 0; i < restartsPerRound; i++) {
-            applications.allow(CALLS_PER_SLICE);
-            applications.awaitBudget(random.nextInt(CALLS_PER_SLICE), 30 * S);
-            applications.allow(CALLS_PER_SLICE);
-            try (Injected _ = faults.begin(FaultKind.KILL, cluster.leader())) {
-                VirtualTime.sleep(VirtualTime.between(random, MS, S));
+        if (restartsPerRound == 0) {
+            return;
+        }
+        Runnable repair = SeededScheduler.active().network().resetNewConnections();
+        try (Injected _ = faults.beginCustom(FaultKind.RESET, cluster.leader(), repair)) {
+            for (int i = 0; i < restartsPerRound; i++) {
+                applications.allow(CALLS_PER_SLICE);
+                applications.awaitBudget(random.nextInt(CALLS_PER_SLICE), 30 * S);
+                applications.allow(CALLS_PER_SLICE);
+                try (Injected _ = faults.begin(FaultKind.KILL, cluster.leader())) {
+                    VirtualTime.sleep(VirtualTime.between(random, MS, S));
+                }
+                if (random.nextInt(4) > 0) {
+                    // The next restart would repair what a slow reclaim has left behind.
+                    applications.awaitBudget(0, 30 * S);
+                    VirtualTime.sleep(300 * MS);
+                }
             }
         }
     }

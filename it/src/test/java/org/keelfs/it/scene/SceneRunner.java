@@ -28,6 +28,7 @@ public final class SceneRunner implements InvocationInterceptor, ParameterResolv
                     + " kills=0 resets=0 hurry=0 quota-mib=0 remove-all=0 mostly-applications=0"
                     + " sync-namespace=0 sync-close=0 relay=0 dirty-ms=3000 buffer-mib=64 drift-percent=0"
                     + " programs=1 think-us=500000 exact-files=1 exact-names=1 preemption-us=100"
+                    + " slow-threads=0"
                     + " calls=APPEND,FSYNC,STAT,RENAME,UNLINK,SAVE,LOCK";
 
     @Override

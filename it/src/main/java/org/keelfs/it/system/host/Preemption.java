@@ -20,11 +20,31 @@ public final class Preemption {
 
     private static int spacing;
     private static long stallMaxNs;
+    private static int slowOneIn;
+    private static long slowMaxNs;
 
     private Preemption() {}
 
     static void disable() {
         Arrays.fill(PASSES_LEFT, Integer.MAX_VALUE);
+        slowOneIn = 0;
+    }
+
+    /**
+     * Makes one in so many new threads slow: it resumes late after each of its first waits, like a
+     * thread of low priority on a busy host. Other threads can then do several round trips between
+     * two of its steps (compare Burckhardt et al., "A Randomized Scheduler with Probabilistic
+     * Guarantees of Finding Bugs", 2010).
+     */
+    public static void slowDownThreads(int oneIn, long longestNs) {
+        slowMaxNs = longestNs;
+        slowOneIn = oneIn;
+    }
+
+    /** The delay of a new thread's first steps; 0 for most threads. */
+    static long chooseDelayNs(SplittableRandom random) {
+        boolean slow = slowOneIn > 0 && random.nextInt(slowOneIn) == 0;
+        return slow ? VirtualTime.between(random, slowMaxNs / 20, slowMaxNs) : 0;
     }
 
     /**

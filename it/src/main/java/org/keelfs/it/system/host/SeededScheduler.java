@@ -31,6 +31,9 @@ public final class SeededScheduler implements JdkHooks.Engine {
     /** The time that a step takes. Without it, a thread that spins would stop the clock. */
     private static final long STEP_NS = 2 * US;
 
+    /** A slow thread is delayed only so often, so that it causes no timeouts. */
+    private static final int SLOW_STEPS = 4;
+
     private static final long DELAY_MAX_NS = 1L << 60;
 
     /** For code that must not affect the run. */
@@ -65,6 +68,8 @@ public final class SeededScheduler implements JdkHooks.Engine {
         final VirtualProcess process = spawning != null ? spawning : process();
         final Thread thread;
         final @Nullable SplittableRandom[] streams = new SplittableRandom[JdkHooks.RANDOM_STREAMS];
+        final long delayNs = Preemption.chooseDelayNs(random);
+        int slowStepsLeft = delayNs > 0 ? SLOW_STEPS : 0;
         Runnable continuation = () -> {};
         long stallNs;
         boolean atMonitor;
@@ -79,6 +84,11 @@ public final class SeededScheduler implements JdkHooks.Engine {
                 throw new AssertionError("a thread outside the simulation wakes " + thread);
             }
             continuation = next;
+            if (slowStepsLeft > 0
+                    && !equals(running)) { // It has waited, and was not just preempted.
+                slowStepsLeft--;
+                stallNs += delayNs;
+            }
             if (stallNs > 0) {
                 after(stallNs, () -> ready.add(this));
             } else {

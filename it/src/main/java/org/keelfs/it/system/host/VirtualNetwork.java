@@ -26,6 +26,7 @@ public final class VirtualNetwork {
 
     private long typicalDelayNs = 100 * US;
     private int channelCount;
+    private boolean resetsNewConnections;
 
     VirtualNetwork(SeededScheduler scheduler) {
         this.scheduler = scheduler;
@@ -63,6 +64,30 @@ public final class VirtualNetwork {
         return candidates.isEmpty()
                 ? "no connection"
                 : candidates.get(random.nextInt(candidates.size())).reset();
+    }
+
+    /**
+     * Resets about half of all new connections within their first few round trips.
+     *
+     * @return the action that ends this
+     */
+    public Runnable resetNewConnections() {
+        resetsNewConnections = true;
+        return () -> resetsNewConnections = false;
+    }
+
+    void add(VirtualSocket socket) {
+        sockets.add(socket);
+        SplittableRandom random = scheduler.random();
+        if (resetsNewConnections && random.nextInt(3) == 0) {
+            after(
+                    VirtualTime.between(random, 3 * typicalDelayNs, 20 * typicalDelayNs),
+                    () -> {
+                        if (socket.isActive()) {
+                            var _ = socket.reset();
+                        }
+                    });
+        }
     }
 
     boolean drops(VirtualHost from, VirtualHost to) {

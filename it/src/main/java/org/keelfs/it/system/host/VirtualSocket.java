@@ -73,7 +73,7 @@ final class VirtualSocket extends AbstractChannel {
                         : new InetSocketAddress(
                                 InetAddress.getLoopbackAddress(),
                                 20_000 + network.nextChannelNumber() % 40_000);
-        network.sockets().add(this);
+        network.add(this);
     }
 
     VirtualProcess process() {

@@ -19,6 +19,7 @@ import org.keelfs.it.system.kernel.Descriptor;
 import org.keelfs.it.system.kernel.UserProcess;
 import org.keelfs.it.system.workload.LockingApplication.Locking;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
 
 /**
  * The programs of a run. Each one takes random steps on its mount, and checks their results. They
@@ -102,6 +103,8 @@ public final class Applications {
         if (mayLose) {
             // The checker knows of no losses.
             choices.exclude("calls", operations, Operation.SECTOR::equals, "level=0 or level=1");
+            // It reports the losses of other processes, too.
+            choices.exclude("calls", operations, Operation.SYNCFS::equals, "level=0 or level=1");
         }
         if (!cluster.user().isRoot()) {
             choices.exclude("calls", operations, Operation.CHOWN::equals, "limited=0");
@@ -294,7 +297,9 @@ public final class Applications {
                 case TREE -> names.tree();
                 case TMPFILE -> names.tmpfile();
                 case SAVE -> names.save();
+                case SCRATCH -> names.scratch(Name.of(mount.toString()));
                 case STATFS -> process.statfs(any(volume.directories));
+                case SYNCFS -> syncFileSystem();
                 case SECTOR -> sectors.useFile(process);
                 case DEVICE -> sectors.useDevice(mount, process);
                 case APPLICATION -> {
@@ -315,6 +320,16 @@ public final class Applications {
                     }
                 }
             }
+        }
+
+        private void syncFileSystem() {
+            process.tell(
+                    InodeId.ROOT,
+                    "syncfs",
+                    (_, call) -> {
+                        call.beforeWait();
+                        mount.stack().vfs().finalFlush().syncAndReport(false);
+                    });
         }
 
         private void open(NameSteps names) {

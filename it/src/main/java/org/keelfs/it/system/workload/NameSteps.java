@@ -5,6 +5,8 @@ import static org.keelfs.client.api.OpenFlags.DIRECT;
 import static org.keelfs.client.api.OpenFlags.READ_ONLY;
 import static org.keelfs.client.api.OpenFlags.READ_WRITE;
 import static org.keelfs.client.api.OpenFlags.WRITE_ONLY;
+import static org.keelfs.it.system.host.VirtualTime.MS;
+import static org.keelfs.it.system.host.VirtualTime.US;
 
 import java.util.List;
 import java.util.Set;
@@ -12,6 +14,7 @@ import java.util.SplittableRandom;
 import org.keelfs.base.Errno;
 import org.keelfs.client.api.OpenFlags;
 import org.keelfs.it.system.host.IntervalLock.Held;
+import org.keelfs.it.system.host.VirtualTime;
 import org.keelfs.it.system.kernel.Descriptor;
 import org.keelfs.it.system.kernel.FailedCall;
 import org.keelfs.it.system.kernel.UserProcess;
@@ -209,6 +212,24 @@ final class NameSteps {
                 () -> {
                     process.rename(slot.directory, temporary, slot.directory, slot.name, 0);
                     slot.inode = written.inode();
+                });
+    }
+
+    /** No other mount uses the directory, so this one decides the removal without the server. */
+    void scratch(Name directoryName) {
+        InodeId parent = volume.directories.getFirst();
+        Name name = Name.of("tmp" + random.nextLong(Long.MAX_VALUE));
+        racing(
+                () -> {
+                    InodeId directory =
+                            process.lookup(parent, directoryName) instanceof InodeId found
+                                    ? found
+                                    : process.mkdir(parent, directoryName);
+                    try (Descriptor written = process.create(directory, name, WRITE_ONLY)) {
+                        stepsOn(written).append();
+                    }
+                    VirtualTime.sleep(VirtualTime.between(random, 10 * US, 5 * MS));
+                    process.remove(directory, name, false);
                 });
     }
 

@@ -45,7 +45,11 @@ public enum Operation {
 
     /** Writes a new file, and renames it over an old one, as an editor does. */
     SAVE,
+    /** Writes and removes a temporary file in a directory of its own mount, as a compiler does. */
+    SCRATCH,
     STATFS,
+    /** syncfs(2), which stores the changes of all files on the mount. */
+    SYNCFS,
 
     /** Reads a file of a snapshot, or one that was restored from a snapshot. */
     READ_FROZEN,
@@ -63,5 +67,5 @@ public enum Operation {
     static final List<Operation> CONTENDING =
             List.of(
                     APPEND, TRUNCATE, GROW, FALLOCATE, COPY, CLONE, STORE, FSYNC, CHOWN, LOCK,
-                    RENAME, LINK, UNLINK, TMPFILE, SAVE);
+                    RENAME, LINK, UNLINK, TMPFILE, SAVE, SCRATCH, SYNCFS);
 }
