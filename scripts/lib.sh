@@ -80,17 +80,20 @@ run_maven() {
     MAVEN_OPTS="-XX:TieredStopAtLevel=1 ${JVM_ARGS[*]} ${MAVEN_OPTS:-}" mvn -f "$KEELFS_ROOT/pom.xml" "$@"
 }
 
+# Names the lock and the log of a build, in the directory target.
+BUILD_NAME=build
+
 # lock_build: keeps other builds of this checkout away, until descriptor 9 is closed.
 lock_build() {
     local target="$KEELFS_ROOT/target"
     { mkdir -p "$target" 2>/dev/null && [ -w "$target" ]; } || die "cannot write to $target: use a clone of your own"
-    exec 9>"$target/build.lock"
+    exec 9>"$target/$BUILD_NAME.lock"
     await_lock 9 "another build"
 }
 
 # build_step LABEL MAVEN_ARGUMENT...: runs Maven under lock_build. A failure prints the errors, and ends the script.
 build_step() {
-    local log="$KEELFS_ROOT/target/build.log"
+    local log="$KEELFS_ROOT/target/$BUILD_NAME.log"
     ensure_jdk
     ensure_maven
     say "$1"

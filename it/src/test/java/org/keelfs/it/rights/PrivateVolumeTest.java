@@ -24,7 +24,7 @@ import org.keelfs.wire.proto.MetadataProto.RoleValue;
 
 /** A private volume with the real commands, against its operator and a former member. */
 @Timeout(value = 400, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-@Tag(Tags.EXTENDED)
+@Tag(Tags.COMMANDS)
 final class PrivateVolumeTest {
     /** Compression leaves random text as it is. */
     private final String secret = UUID.randomUUID().toString().replace("-", "");

@@ -7,7 +7,7 @@ import org.junit.jupiter.api.Test;
 import org.keelfs.it.cluster.Tags;
 
 /** The number of replica sets, by the placement classes of the server. */
-@Tag(Tags.EXTENDED)
+@Tag(Tags.WORKLOADS)
 final class PlacementModelTest {
     @Test
     void setsStayFewAfterTwentyLostAndTwentyAddedNodes() {

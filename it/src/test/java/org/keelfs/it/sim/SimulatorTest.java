@@ -145,7 +145,7 @@ class SimulatorTest {
 
     @ParameterizedTest
     @EnumSource(Mutant.class)
-    @Tag(Tags.EXTENDED)
+    @Tag(Tags.VARIANTS)
     void theRightRulesHoldInTheScenarioOf(Mutant variant) {
         SimOptions options = variant.options(1);
         int seeds =
@@ -160,7 +160,7 @@ class SimulatorTest {
 
     @ParameterizedTest
     @EnumSource(value = Mutant.class, mode = EnumSource.Mode.MATCH_NONE, names = "NONE.*")
-    @Tag(Tags.EXTENDED)
+    @Tag(Tags.VARIANTS)
     void isCaught(Mutant variant) {
         assertTrue(
                 variant.caughtBy(MUTANT_SEEDS_MAX) > 0,
