@@ -226,12 +226,14 @@ public final class MountHost implements ClusterMember {
                 host::name);
     }
 
-    /** A flush for a snapshot also names a file whose lease is broken while the flush waits. */
-    boolean mayLogError(VirtualHost logging, String format, String message) {
-        boolean reportsLoss =
-                LOSS.matcher(format).matches()
-                        || message.matches("i\\d+: not flushed: i\\d+: its lease is gone");
-        return logging.equals(host) && hasBeenAbsent() && reportsLoss;
+    /**
+     * A flush for a snapshot also names a file that a conflict takes away while the flush waits.
+     */
+    boolean mayLogError(VirtualHost logging, String format) {
+        boolean failedFlush =
+                format.contains("not flushed") && wasAbsentSince(VirtualTime.now() - 10 * S);
+        return logging.equals(host)
+                && (failedFlush || (hasBeenAbsent() && LOSS.matcher(format).matches()));
     }
 
     @Override

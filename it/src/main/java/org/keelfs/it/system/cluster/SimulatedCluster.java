@@ -339,7 +339,7 @@ public final class SimulatedCluster {
         boolean excused =
                 error.isEmpty()
                         || expectedErrors.stream().anyMatch(error::contains)
-                        || mounts.stream().anyMatch(each -> each.mayLogError(host, error, message))
+                        || mounts.stream().anyMatch(each -> each.mayLogError(host, error))
                         || servers.stream().anyMatch(each -> each.mayLogError(host))
                         || nodes.stream().anyMatch(each -> each.mayLogError(host));
         if (!excused) {
