@@ -17,4 +17,17 @@ public interface BatchSource {
     default boolean isQueued() {
         return false;
     }
+
+    /**
+     * The caller has stopped waiting, although the server may have applied the commands or may
+     * still do so.
+     *
+     * @return whether to repeat the batch in the background until its outcome is known
+     */
+    default boolean onGivenUp() {
+        return false;
+    }
+
+    /** That repetition has its reply, or the session is over. */
+    default void onSettled() {}
 }

@@ -265,6 +265,7 @@ public final class MetadataSession implements AutoCloseable {
     public List<CommandResult> submit(BatchSource commands, Consumer<SubmitReply> onArrival) {
         OpenSession in = current();
         long first = in.commands.begin(commands.count());
+        boolean repeats = false;
         try {
             SubmitReply reply =
                     call(
@@ -274,8 +275,26 @@ public final class MetadataSession implements AutoCloseable {
                             in.id);
             Answers.requireComplete(commands.count(), reply);
             return reply.getResultsList();
+        } catch (FsException e) {
+            repeats = isCurrent(in.id) && !closed && commands.onGivenUp();
+            if (repeats) {
+                blocking.execute(() -> settle(in, first, commands, onArrival));
+            }
+            throw e;
         } finally {
-            in.commands.end(first);
+            if (!repeats) {
+                in.commands.end(first);
+            }
+        }
+    }
+
+    /** Learns the outcome of a batch whose caller no longer waits. */
+    private void settle(
+            OpenSession in, long first, BatchSource commands, Consumer<SubmitReply> onArrival) {
+        try {
+            var _ = repeatUntilAnswered(in, first, commands, onArrival, Long.MAX_VALUE);
+        } finally {
+            commands.onSettled();
         }
     }
 
@@ -302,13 +321,21 @@ public final class MetadataSession implements AutoCloseable {
             BatchSource commands,
             Consumer<SubmitReply> onArrival,
             long refusedMaxMs) {
+        OpenSession in = current();
+        return in.id == sessionId
+                ? repeatUntilAnswered(
+                        in, in.commands.begin(commands.count()), commands, onArrival, refusedMaxMs)
+                : null;
+    }
+
+    private @Nullable List<CommandResult> repeatUntilAnswered(
+            OpenSession in,
+            long first,
+            BatchSource commands,
+            Consumer<SubmitReply> onArrival,
+            long refusedMaxMs) {
         long beganNs = System.nanoTime();
         boolean mayBeDone = false;
-        OpenSession in = current();
-        if (in.id != sessionId) {
-            return null;
-        }
-        long first = in.commands.begin(commands.count());
         Consumer<SubmitReply> ifComplete = Answers.ifComplete(commands.count(), onArrival);
         RetryPauses.Series retries = pauses.begin();
         while (isCurrent(in.id) && !closed) {

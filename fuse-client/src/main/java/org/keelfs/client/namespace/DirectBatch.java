@@ -1,6 +1,7 @@
 package org.keelfs.client.namespace;
 
 import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import org.keelfs.client.api.Job;
@@ -27,7 +28,14 @@ final class DirectBatch implements BatchSource {
     private final List<Command> commands;
     private final List<List<BooleanSupplier>> breaks;
 
-    DirectBatch(Job job, List<IssuedCommand> issued, Leases leases) {
+    private final AtomicInteger unsettled;
+    private volatile boolean givenUp;
+
+    /**
+     * @param unsettled counts the batches that were given up, and whose outcome is not known yet
+     */
+    DirectBatch(Job job, List<IssuedCommand> issued, Leases leases, AtomicInteger unsettled) {
+        this.unsettled = unsettled;
         this.job = job;
         this.commands = issued.stream().map(CommandCodec::encode).toList();
         this.breaks =
@@ -57,10 +65,30 @@ final class DirectBatch implements BatchSource {
         request.addAllCommands(commands);
         for (int i = 0; i < breaks.size(); i++) {
             boolean isOfJob = !commands.get(i).hasPin() && !commands.get(i).hasWriteBack();
-            if ((isOfJob && job.isStopped())
+            if (givenUp
+                    || (isOfJob && job.isStopped())
                     || breaks.get(i).stream().anyMatch(BooleanSupplier::getAsBoolean)) {
                 request.addCancelled(i);
             }
         }
+    }
+
+    /** The repetitions only ask for the recorded reply. Pins change nothing that is cached. */
+    @Override
+    public boolean onGivenUp() {
+        givenUp = !commands.stream().allMatch(Command::hasPin);
+        if (givenUp) {
+            unsettled.incrementAndGet();
+        }
+        return givenUp;
+    }
+
+    boolean isGivenUp() {
+        return givenUp;
+    }
+
+    @Override
+    public void onSettled() {
+        unsettled.decrementAndGet();
     }
 }

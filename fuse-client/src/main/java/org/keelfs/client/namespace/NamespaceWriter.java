@@ -8,7 +8,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.LongStream;
@@ -85,6 +85,12 @@ public final class NamespaceWriter {
 
     private final LocalCommands local;
 
+    /**
+     * Batches whose caller was killed or has timed out. Until their outcome is known the cache may
+     * be out of date, so the server decides all commands.
+     */
+    private final AtomicInteger unsettled = new AtomicInteger();
+
     /** How often commands of the queue were lost. */
     private long losses;
 
@@ -142,8 +148,9 @@ public final class NamespaceWriter {
                 InodePool.EMPTY.merged(session.inodePool()));
     }
 
+    /** A batch counts as unsettled before its inodes stop changing, so the order matters. */
     private boolean isKnown(InodeId inode, LeaseMode needed) {
-        return leases.covers(inode, needed) && !changing.contains(inode);
+        return leases.covers(inode, needed) && !changing.contains(inode) && unsettled.get() == 0;
     }
 
     /** After an eviction the mount has a new session, with other inode numbers. */
@@ -265,23 +272,18 @@ public final class NamespaceWriter {
      */
     public List<CommandOutcome> submit(
             Job job, List<IssuedCommand> commands, Consumer<SubmitReply> onArrival) {
-        var batch = new DirectBatch(job, commands, leases);
+        var batch = new DirectBatch(job, commands, leases, unsettled);
         drain();
-        var left = new AtomicBoolean();
         Consumer<SubmitReply> learn =
                 reply -> {
-                    onArrival.accept(reply);
-                    if (left.get()) {
+                    if (!batch.isGivenUp() || session.leasesLeftNs() > 0) {
+                        onArrival.accept(reply); // After a pause, a grant may be broken by now.
+                    }
+                    if (batch.isGivenUp()) {
                         forgetChanged(reply);
                     }
                 };
-        try {
-            return learned(commands, session.submit(batch, learn));
-        } catch (FsException e) {
-            // The server may still apply the commands, for example after a recall has ended.
-            left.set(true);
-            throw e;
-        }
+        return learned(commands, session.submit(batch, learn));
     }
 
     /** Submits the mount's own commands, such as pins and write-backs, and waits. */
@@ -350,7 +352,7 @@ public final class NamespaceWriter {
             List<IssuedCommand> commands,
             Consumer<Errno> early,
             Consumer<SubmitReply> onArrival) {
-        var batch = new DirectBatch(job, commands, leases);
+        var batch = new DirectBatch(job, commands, leases, unsettled);
         Consumer<SubmitReply> learn =
                 reply -> {
                     if (session.leasesLeftNs() > 0) {

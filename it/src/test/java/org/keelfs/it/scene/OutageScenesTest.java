@@ -1,6 +1,7 @@
 package org.keelfs.it.scene;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.keelfs.it.system.host.VirtualTime.MS;
 import static org.keelfs.it.system.host.VirtualTime.S;
@@ -14,6 +15,11 @@ import org.keelfs.it.system.cluster.MountHost;
 import org.keelfs.it.system.cluster.ServerHost;
 import org.keelfs.it.system.host.VirtualTime;
 import org.keelfs.it.system.kernel.Descriptor;
+import org.keelfs.it.system.kernel.FailedCall;
+import org.keelfs.it.system.kernel.FuseConnection;
+import org.keelfs.it.system.kernel.UserProcess;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
 
 /** The only metadata server is away. */
 @Tag(Tags.EXTENDED)
@@ -69,5 +75,33 @@ final class OutageScenesTest {
             shell.process().setAttributes(file.inode(), "chmod", AttributeChange.ofMode(0600));
             file.fsync(false);
         }
+    }
+
+    /** The server has applied the mkdir, and the mount's copy of the directory lacks it. */
+    @Scene("programs=0")
+    void theMountDecidesNothingWhileAKilledCommandHasNoReply(Simulation run)
+            throws InterruptedException {
+        var shell = MountShell.on(run, 1);
+        InodeId own = shell.mkdir("own");
+        for (int i = 0; i < 12; i++) {
+            shell.append("own/" + i, "x"); // The mount takes the directory over.
+        }
+        VirtualTime.sleep(3 * S); // The server decides the first changes after a pause.
+        FuseConnection kernel = run.cluster().mounts().getFirst().kernel().connection();
+        Thread chmod;
+        try (var _ = run.faults().begin(FaultKind.HUNG_DISK, run.cluster().leader())) {
+            kernel.killWaitingProcesses(1);
+            assertThrows(FailedCall.class, () -> shell.process().mkdir(own, Name.of("killed")));
+            kernel.killWaitingProcesses(0);
+            UserProcess other = MountShell.on(run, 1).process();
+            chmod =
+                    Thread.startVirtualThread(
+                            () -> other.setAttributes(own, "chmod", AttributeChange.ofMode(0700)));
+            VirtualTime.sleep(100 * MS);
+        }
+        chmod.join();
+        var after = MountShell.on(run, 1);
+        after.process().fsyncDirectory(own);
+        assertTrue(after.exists("own/killed"));
     }
 }
