@@ -11,15 +11,26 @@ import org.keelfs.model.Caller;
  * @param timeNs the client's wall clock, nanoseconds since 1970
  * @param command the change
  * @param refusal what {@code CommandGate#refusal} has decided at the server; null: the command runs
+ * @param checksQuota whether the server refuses the command with EDQUOT if it would exceed a quota.
+ *     Never true for a command that the mount has already answered.
  */
 public record IssuedCommand(
-        Caller caller, long timeNs, NamespaceCommand<?> command, @Nullable Errno refusal) {
+        Caller caller,
+        long timeNs,
+        NamespaceCommand<?> command,
+        @Nullable Errno refusal,
+        boolean checksQuota) {
     /** A command as its client sends it. */
     public IssuedCommand(Caller caller, long timeNs, NamespaceCommand<?> command) {
-        this(caller, timeNs, command, null);
+        this(caller, timeNs, command, null, false);
     }
 
     public IssuedCommand withRefusal(@Nullable Errno errno) {
-        return new IssuedCommand(caller, timeNs, command, errno);
+        return new IssuedCommand(caller, timeNs, command, errno, checksQuota);
+    }
+
+    /** A copy with another value of {@link #checksQuota}. */
+    public IssuedCommand checkingQuota(boolean checks) {
+        return new IssuedCommand(caller, timeNs, command, refusal, checks);
     }
 }

@@ -45,14 +45,19 @@ public final class CommandCodec {
         Command.Builder out =
                 Command.newBuilder()
                         .setCaller(AttributesCodec.encode(issued.caller()))
-                        .setTimeNs(issued.timeNs());
+                        .setTimeNs(issued.timeNs())
+                        .setChecksQuota(issued.checksQuota());
         return put(out, issued.command()).build();
     }
 
     /** Throws FsException(ENOSYS) for a command that this version does not know. */
     public static IssuedCommand decode(Command in) {
         return new IssuedCommand(
-                AttributesCodec.decode(in.getCaller()), in.getTimeNs(), command(in));
+                AttributesCodec.decode(in.getCaller()),
+                in.getTimeNs(),
+                command(in),
+                null,
+                in.getChecksQuota());
     }
 
     private static Command.Builder put(Command.Builder out, NamespaceCommand<?> command) {

@@ -188,7 +188,7 @@ public final class QuotaBound {
         };
     }
 
-    private static List<QuotaUse> quotasOf(
+    static List<QuotaUse> quotasOf(
             QuotaSearch search, int volume, InodeId inode, int uid, int gid) {
         List<QuotaUse> all = new ArrayList<>(search.above(inode));
         all.addAll(search.of(QuotaAccount.ofUser(volume, uid)));

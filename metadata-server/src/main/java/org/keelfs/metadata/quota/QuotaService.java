@@ -16,7 +16,6 @@ import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionRights;
-import org.keelfs.model.VolumeRole;
 import org.keelfs.namespace.Modes;
 import org.keelfs.namespace.QuotaSearch;
 import org.keelfs.rpc.RpcMethod;
@@ -59,21 +58,13 @@ public record QuotaService(
     public void addTo(RpcRoutes routes) {
         routes.add(Rpcs.ROOM, this::room);
         CallAnswers.route(routes, Rpcs.SET_QUOTA, this::set);
-        var turns = new QuotaLock();
-        routes.add(Rpcs.QUOTA_TURN, (rpc, request) -> turn(rpc, request, turns));
+        routes.add(Rpcs.QUOTA_TURN, this::grantTurn);
     }
 
-    private void turn(RpcRequest rpc, QuotaTurnRequest request, QuotaLock turns) {
-        Session session = sessionService.require(rpc, request.getSession());
-        // A reader adds nothing, and must not hold up the writers.
-        boolean granted =
-                session.rights().role() == VolumeRole.READER
-                        || turns.onRequest(
-                                session.volume(),
-                                session.subject(),
-                                request,
-                                context.clock().nanoTime());
-        rpc.reply(QuotaTurnReply.newBuilder().setGranted(granted).build());
+    /** A mount of release 0.2.0 asks for its turn before a large call. Waiting could deadlock. */
+    private void grantTurn(RpcRequest rpc, QuotaTurnRequest request) {
+        var _ = sessionService.require(rpc, request.getSession());
+        rpc.reply(QuotaTurnReply.newBuilder().setGranted(!request.getEnds()).build());
     }
 
     private void room(RpcRequest rpc, RoomRequest request) {

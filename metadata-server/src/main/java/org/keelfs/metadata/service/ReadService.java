@@ -264,8 +264,11 @@ public final class ReadService {
     // ---- GET_INODE, ACQUIRE_LEASE, ACQUIRE_LEASES ----
 
     void getInode(RpcRequest rpc, Session session, GetInodeRequest request) {
-        leases.requireRoom();
         InodeId id = new InodeId(request.getInode());
+        if (leases.held(session.id(), id).mode() == LeaseMode.NONE) {
+            // A holder adds no lease, and may need this answer before it can return one.
+            leases.requireRoom();
+        }
         Errno refused = gate.refusal(session, id, Use.STAT);
         if (refused != null) {
             replyUnleased(rpc, GetInodeReply.newBuilder().setErrno(refused.number()).build());

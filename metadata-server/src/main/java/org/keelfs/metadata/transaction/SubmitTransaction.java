@@ -7,6 +7,7 @@ import java.util.concurrent.Future;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.access.CommandGate;
+import org.keelfs.access.QuotaCheck;
 import org.keelfs.audit.AuditStamp;
 import org.keelfs.audit.CommandTrail;
 import org.keelfs.base.Errno;
@@ -191,7 +192,12 @@ public record SubmitTransaction(
         trail.before(issued);
         Origin origin = new Origin(session, row.volume(), issued.caller(), issued.timeNs());
         CommandResult result =
-                CommandCodec.encode(CommandGate.run(tables, row.rights(), issued, origin));
+                CommandCodec.encode(
+                        CommandGate.run(
+                                tables,
+                                row.rights(),
+                                QuotaCheck.screen(tables, issued, origin),
+                                origin));
         trail.after(issued, result);
         observer.onCommand(tables, row.rights(), issued, result);
         tables.putReply(session, sequence, result.toByteArray());
