@@ -2,6 +2,8 @@ package org.keelfs.client.api;
 
 import java.util.function.Consumer;
 import org.keelfs.base.Errno;
+import org.keelfs.base.LockOrder;
+import org.keelfs.base.WaitRank;
 import org.keelfs.model.Caller;
 import org.keelfs.model.LinuxCapability;
 
@@ -57,8 +59,23 @@ public record Call(Caller caller, int pid, int umask, boolean mayBlock, Job job)
         return !caller.has(LinuxCapability.FSETID);
     }
 
-    /** Called before everything that can wait. Throws {@link WouldBlock} on a reader thread. */
-    public void beforeWait() {
+    /**
+     * Declares a wait, before the operation has changed anything. {@link LockOrder} checks that the
+     * thread holds nothing that forbids it.
+     *
+     * @throws WouldBlock on a thread that must not wait
+     */
+    public void beforeWait(WaitRank rank) {
+        LockOrder.beforeWait(rank);
+        requireMayBlock();
+    }
+
+    /**
+     * Moves the operation to a thread that may wait, for a step that declares its wait itself.
+     *
+     * @throws WouldBlock on a thread that must not wait
+     */
+    public void requireMayBlock() {
         if (!mayBlock) {
             throw new WouldBlock();
         }

@@ -9,6 +9,8 @@ import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
+import org.keelfs.base.LockOrder;
+import org.keelfs.base.WaitRank;
 
 /** Waits for futures on virtual threads, and converts their failures. */
 final class Waits {
@@ -21,6 +23,7 @@ final class Waits {
     /** Returns the result. EINTR when interrupted, EIO at the deadline, otherwise the failure. */
     <T extends @org.jspecify.annotations.Nullable Object> T await(
             Future<T> future, long deadlineNs, String what) {
+        LockOrder.beforeWait(WaitRank.SERVER);
         try {
             return deadlines.get(future, deadlineNs);
         } catch (InterruptedException e) {

@@ -4,6 +4,7 @@ import java.util.Map;
 import org.keelfs.base.BoundedMap;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.Job;
 import org.keelfs.client.lease.Leases;
@@ -155,7 +156,7 @@ public final class DirectoryDelegation {
             return false;
         }
         if (!names.hasRoom()) {
-            call.beforeWait();
+            call.beforeWait(WaitRank.SERVER);
             names.awaitRoom();
         }
         beforeChange(call, one);
@@ -173,7 +174,7 @@ public final class DirectoryDelegation {
                         ? commitsLeft(one, nowNs) > 0 || commitsLeft(other, nowNs) > 0
                         : call.job().equals(Job.GATEWAY);
         if (commits) {
-            call.beforeWait();
+            call.beforeWait(WaitRank.OTHER_MOUNT);
             countCommit(one, nowNs);
             if (!other.equals(one)) {
                 countCommit(other, nowNs);
@@ -216,7 +217,7 @@ public final class DirectoryDelegation {
 
         boolean owned = directories.isOwned(directory);
         if (!owned) {
-            call.beforeWait();
+            call.beforeWait(WaitRank.OTHER_MOUNT);
             owned = isDue(directory, TOGETHER_NS, false) && takeOver(call, directory);
         }
         leases.expectUse(directory, NEXT_CHANGE_NS);
@@ -234,7 +235,7 @@ public final class DirectoryDelegation {
      */
     public void beforeLook(Call call, InodeId directory) {
         if (!leases.covers(directory, LeaseMode.READ) && isDue(directory, POLL_INTERVAL_NS, true)) {
-            call.beforeWait();
+            call.beforeWait(WaitRank.OTHER_MOUNT);
             boolean _ = takeOver(call, directory);
         }
     }

@@ -4,6 +4,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.DirectorySink;
 import org.keelfs.client.api.Entry;
@@ -20,10 +21,11 @@ import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
 import org.keelfs.client.inode.Handles;
 import org.keelfs.client.inode.Handles.FileHandle;
+import org.keelfs.client.inode.InodeAccess;
 import org.keelfs.client.inode.InodeReader;
+import org.keelfs.client.inode.InodeUse;
 import org.keelfs.client.kernel.KernelNames;
 import org.keelfs.client.kernel.MovedFiles;
-import org.keelfs.client.lease.LeaseUse;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.meta.NamespaceClient;
 import org.keelfs.lease.LeaseMode;
@@ -69,6 +71,7 @@ public final class DirectoryOperations {
     private final KernelNames kernelNames;
     private final MovedFiles moved;
     private final InodeReader reader;
+    private final InodeAccess access;
 
     public DirectoryOperations(
             Leases leases,
@@ -78,7 +81,8 @@ public final class DirectoryOperations {
             Handles handles,
             KernelNames kernelNames,
             MovedFiles moved,
-            InodeReader reader) {
+            InodeReader reader,
+            InodeAccess access) {
         this.leases = leases;
         this.cache = cache;
         this.states = states;
@@ -87,13 +91,18 @@ public final class DirectoryOperations {
         this.kernelNames = kernelNames;
         this.moved = moved;
         this.reader = reader;
+        this.access = access;
+    }
+
+    InodeAccess access() {
+        return access;
     }
 
     public Opened open(Call call, InodeId inode) {
         if (!reader.attributes(call, inode).isDirectory()) {
             throw new FsException(Errno.ENOTDIR);
         }
-        try (FileState state = states.locked(call, inode)) {
+        try (FileState state = access.lock(call, inode)) {
             // An open directory outlives its name, as a file does.
             state.onOpen(false, false);
             var handle = new FileHandle(inode, call.job(), 0, false, state.errors.toldBefore());
@@ -210,7 +219,7 @@ public final class DirectoryOperations {
         if (kept != null && kept.covers(position)) {
             return kept;
         }
-        call.beforeWait();
+        call.beforeWait(WaitRank.OTHER_MOUNT);
         DirectoryPage page = fetch(entriesBehind(inode, position).setAttributes(plus));
         handles.keepPage(handle, page);
         return page;
@@ -322,7 +331,7 @@ public final class DirectoryOperations {
 
     /** Gets the WRITE lease of a directory, and reads its ACLs and names. */
     void own(Call call, InodeId directory) {
-        try (LeaseUse _ = reader.use(directory, LeaseMode.WRITE, () -> false)) {
+        try (InodeUse _ = access.use(call, directory, LeaseMode.WRITE, false)) {
             leases.expectUse(directory, LOAD_NS);
         }
         var _ = reader.xattrs(call, directory);

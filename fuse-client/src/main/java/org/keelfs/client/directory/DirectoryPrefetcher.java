@@ -10,6 +10,7 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.cache.CachedDirectory;
 import org.keelfs.client.cache.CachedDirectory.Child;
@@ -24,6 +25,7 @@ import org.keelfs.client.cache.PrefetchWindow.Use;
 import org.keelfs.client.data.FileData;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
+import org.keelfs.client.inode.InodeAccess;
 import org.keelfs.client.inode.InodeReader;
 import org.keelfs.client.lease.LeaseUse;
 import org.keelfs.client.lease.Leases;
@@ -53,6 +55,7 @@ public final class DirectoryPrefetcher {
     private final FileData data;
     private final FileStates states;
     private final InodeReader reader;
+    private final InodeAccess access;
     private final DirectoryOperations directories;
     private final Executor workers;
     private final Trail lookups = new Trail();
@@ -77,6 +80,7 @@ public final class DirectoryPrefetcher {
         this.states = states;
         this.reader = reader;
         this.directories = directories;
+        this.access = directories.access();
         this.workers = workers;
     }
 
@@ -131,7 +135,7 @@ public final class DirectoryPrefetcher {
         if (known != null) {
             onHit(use(call, lookups, parent), window, known);
         } else if (!directory.isFull() && !reader.isKnownRefused(call, parent, LISTS)) {
-            call.beforeWait();
+            call.beforeWait(WaitRank.OTHER_MOUNT);
             Batch batch = window.onUnknownName(use(call, lookups, parent), directory.knownTo());
             if (batch != null) {
                 fetch(window, batch, () -> directories.list(parent, batch));
@@ -205,7 +209,7 @@ public final class DirectoryPrefetcher {
             return;
         }
         // First: a call that runs again on another thread must count once.
-        call.beforeWait();
+        call.beforeWait(WaitRank.OTHER_MOUNT);
         var window = file.directory.window(mode == LeaseMode.WRITE ? Need.WRITE : Need.READ);
         Use use = use(call, trail, file.parent);
         Batch batch = window.onMiss(use, file.position(), file.directory.lastPosition());
@@ -287,6 +291,6 @@ public final class DirectoryPrefetcher {
     private @Nullable LeaseUse useLease(InodeId inode) {
         FileState state = states.ifPresent(inode);
         boolean atRest = state == null || (state.isMadeHere() && !state.handles.isOpen());
-        return atRest ? leases.tryUse(inode, LeaseMode.READ, false) : null;
+        return atRest ? access.tryUseInBackground(inode) : null;
     }
 }

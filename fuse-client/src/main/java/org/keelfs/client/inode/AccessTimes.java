@@ -19,7 +19,7 @@ public final class AccessTimes {
     /** A read after this time changes the access time even when the file has not changed. */
     private static final long DAY_NS = 24 * 3600 * 1_000_000_000L;
 
-    private final FileStates states;
+    private final InodeAccess access;
     private final Clock clock;
     private final AccessRule rule;
     private final Handles handles;
@@ -30,13 +30,13 @@ public final class AccessTimes {
      * @param rule of the mount
      */
     public AccessTimes(
-            FileStates states,
+            InodeAccess access,
             Clock clock,
             AccessRule rule,
             Handles handles,
             InodeReader reader,
             WriteBacks writeBacks) {
-        this.states = states;
+        this.access = access;
         this.clock = clock;
         this.rule = rule;
         this.handles = handles;
@@ -54,7 +54,7 @@ public final class AccessTimes {
         if (known == null || !isDue(reader.overlay(known.attributes()), flags)) {
             return;
         }
-        try (FileState state = states.locked(call, inode)) {
+        try (FileState state = access.lock(call, inode)) {
             state.onAccess(clock.wallNs());
         }
         writeBacks.noteAccess(inode);

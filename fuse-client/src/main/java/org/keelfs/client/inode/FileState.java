@@ -1,21 +1,24 @@
 package org.keelfs.client.inode;
 
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.StampedLock;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.LockOrder;
 import org.keelfs.base.RankedLock;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.kernel.KernelPages;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 
 /**
  * State of one inode on this mount: open handles, the kernel's pages, errors to report, and an
- * {@link OwnedFile} while the mount holds the WRITE lease. A thread with the lock may wait for the
- * data path, but never for a lease. Without WRITE, a change of the inode waits for leases too.
- * Methods need the lock unless they say otherwise.
+ * {@link OwnedFile} while the mount holds the WRITE lease. {@link InodeAccess} locks it. A thread
+ * with the lock may wait for servers, but never for another mount. Methods need the lock unless
+ * they say otherwise.
  */
 public final class FileState implements AutoCloseable {
     public final InodeId inode;
@@ -29,7 +32,7 @@ public final class FileState implements AutoCloseable {
      * it. A read validates a stamp: the old size with the new bytes would show zeros that the file
      * never had. The writer has locked this state.
      */
-    public final StampedLock resizing = new StampedLock();
+    final StampedLock resizing = new StampedLock();
 
     /**
      * Whether the last write(2), or a writer's fsync(2) after it, has got ENOSPC. Its program knows
@@ -49,8 +52,12 @@ public final class FileState implements AutoCloseable {
     public volatile boolean isExpectedElsewhere;
 
     private final FileStates states;
-    private final Condition sent;
-    private boolean sending;
+
+    /**
+     * The batch with this file's size and times that is on its way to the server, or null. Its
+     * result enters the outcome into this state.
+     */
+    private @Nullable CompletableFuture<Consumer<FileState>> sending;
 
     /** Null without the WRITE lease. */
     private volatile @Nullable OwnedFile owned;
@@ -72,14 +79,23 @@ public final class FileState implements AutoCloseable {
     FileState(InodeId inode, FileStates states) {
         this.inode = inode;
         this.states = states;
-        lock = new RankedLock("file state", 1, inode.value());
-        sent = lock.newCondition();
+        lock = new RankedLock(WaitRank.FILE, inode.value());
     }
 
     /** Releases the lock. */
     @Override
     public void close() {
         states.unlock(this);
+    }
+
+    /** A stamp for {@link #isUnresizedSince}, or 0 while the size is changing. Any thread. */
+    public long sizeStamp() {
+        return resizing.tryOptimisticRead();
+    }
+
+    /** Whether no truncation has begun since this stamp. Any thread. */
+    public boolean isUnresizedSince(long stamp) {
+        return resizing.validate(stamp);
     }
 
     // ---- handles ----
@@ -176,7 +192,10 @@ public final class FileState implements AutoCloseable {
         dropAccess();
     }
 
-    /** Handles a lost session and a new grant. Runs whenever a thread gets or releases the lock. */
+    /**
+     * Handles a lost session, a new grant and the end of a batch. Runs whenever a thread gets or
+     * releases the lock.
+     */
     void settle() {
         OwnedFile file = lost;
         if (file != null) {
@@ -186,6 +205,9 @@ public final class FileState implements AutoCloseable {
         OwnedFile grant = granted.getAndSet(null);
         if (grant != null && owned == null) {
             owned = grant;
+        }
+        if (sending != null && sending.isDone()) {
+            endSending(sending.resultNow());
         }
     }
 
@@ -214,6 +236,18 @@ public final class FileState implements AutoCloseable {
         atimeUnsent = false;
     }
 
+    /** The access time that the server does not know, or 0. */
+    long unsentAccessNs() {
+        return atimeUnsent ? atimeNs : 0;
+    }
+
+    /** The server has this access time. A later one stays unsent. */
+    void onAccessSent(long sentNs) {
+        if (atimeNs == sentNs) {
+            dropAccess();
+        }
+    }
+
     // ---- sending ----
 
     public boolean hasUnsent() {
@@ -235,27 +269,26 @@ public final class FileState implements AutoCloseable {
 
     /** Whether a batch with this inode's size and times is on its way to the server. */
     public boolean isSending() {
-        return sending;
+        return sending != null;
     }
 
-    void sending(boolean nowSending) {
-        sending = nowSending;
-        if (!nowSending) {
-            arrived();
-            sent.signalAll();
-        }
+    /** The sender must complete the future without taking the lock of any file. */
+    void onSending(CompletableFuture<Consumer<FileState>> batch) {
+        sending = batch;
     }
 
-    /**
-     * Waits until such a batch has arrived, so that the next command on the inode follows it.
-     * Releases this lock meanwhile. The sender needs the lock of each file in its batch. So the
-     * caller may hold the lock of another file only if that file has a lower number and is not
-     * being sent.
-     */
+    /** Waits until such a batch has arrived, so that the next command on the inode follows it. */
     public void awaitSent() {
-        while (sending) {
-            sent.awaitUninterruptibly();
+        LockOrder.beforeWait(WaitRank.WRITE_BACK);
+        if (sending != null) {
+            endSending(sending.join());
         }
+    }
+
+    private void endSending(Consumer<FileState> outcome) {
+        sending = null;
+        outcome.accept(this);
+        arrived();
     }
 
     /** See {@link OwnedFile#take}. */
@@ -310,7 +343,7 @@ public final class FileState implements AutoCloseable {
                 && granted.get() == null
                 && !handles.isPinned()
                 && !handles.isUnpinning()
-                && !sending
+                && sending == null
                 && !hasUnsent()
                 && (!errors.hasUnreported() || handles.isGone());
     }

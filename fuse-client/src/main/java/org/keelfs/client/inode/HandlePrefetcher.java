@@ -3,6 +3,7 @@ package org.keelfs.client.inode;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.cache.PrefetchWindow;
 import org.keelfs.client.cache.PrefetchWindow.Batch;
@@ -41,7 +42,7 @@ public final class HandlePrefetcher {
             written.prefetchUnused = false;
             return;
         }
-        call.beforeWait();
+        call.beforeWait(WaitRank.OTHER_MOUNT);
         var use = new Use(trail, call.pid(), System.nanoTime(), false);
         Batch batch = window.onMiss(use, handle, handles.lastWritable());
         List<Map.Entry<Long, InodeId>> next =

@@ -4,18 +4,18 @@ import com.google.protobuf.ByteString;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.LockOrder;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.cache.CachedDirectory;
 import org.keelfs.client.cache.CachedInode;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.data.FileData;
 import org.keelfs.client.kernel.KernelNames;
-import org.keelfs.client.lease.LeaseUse;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.meta.NamespaceClient;
 import org.keelfs.client.namespace.NamespaceWriter;
@@ -61,48 +61,16 @@ public final class InodeReader {
         this.kernelNames = kernelNames;
     }
 
-    /** Uses a lease with at least this mode. */
-    public LeaseUse use(Call call, InodeId inode, LeaseMode least, boolean kernelIo) {
-        LeaseUse use = leases.tryUse(inode, needed(inode, least), kernelIo);
-        if (use != null) {
-            return use;
-        }
-        call.beforeWait();
-        return use(inode, least, () -> kernelIo);
-    }
-
-    /** The same if the mount holds the lease, else null. Never waits. */
-    public @Nullable LeaseUse tryUse(InodeId inode, LeaseMode least) {
-        return leases.tryUse(inode, needed(inode, least), false);
-    }
-
-    /** {@link Leases#use}. Waits. */
-    public LeaseUse use(InodeId inode, LeaseMode least, BooleanSupplier kernelIo) {
-        return leases.use(inode, () -> needed(inode, least), kernelIo, this::onAcquired);
-    }
-
     /** {@link Leases#acquireForWriting}. */
     void acquireForWriting(List<InodeId> inodes) {
         leases.acquireForWriting(inodes, this::onAcquired);
     }
 
-    /**
-     * A file that is open for writing is used under WRITE only (DESIGN, "Leases"). Under READ a
-     * page fault would wait for WRITE with its page locked, and the recall would wait for this
-     * page.
-     */
-    private LeaseMode needed(InodeId inode, LeaseMode least) {
-        FileState state = states.ifPresent(inode);
-        return state != null && state.handles.isOpenForWriting() ? LeaseMode.WRITE : least;
-    }
-
-    /**
-     * Attributes for a caller that uses the lease. They came with the grant. The server must not be
-     * asked here: its answer could wait for a recall, and the recall waits for this caller.
-     */
-    public Attributes underLease(Call call, InodeId inode) {
+    /** {@link InodeUse#attributes}. */
+    Attributes underLease(Call call, InodeId inode) {
         CachedInode known = cache.inode(inode);
-        return known != null ? overlay(known.attributes()) : attributes(call, inode);
+        return overlay(
+                known != null ? known.attributes() : fetchOrRemoved(call, inode, WaitRank.SERVER));
     }
 
     /** The cached inode while a lease covers it, else null. */
@@ -136,13 +104,14 @@ public final class InodeReader {
 
     /** Attributes as programs of this mount see them. */
     public Attributes attributes(Call call, InodeId inode) {
+        LockOrder.beforeWait(WaitRank.OTHER_MOUNT);
         while (true) {
             OwnedFile owned = ownedOrNull(inode);
             CachedInode known = cached(inode);
             Attributes seen =
                     known != null ? overlay(known.attributes()) : underRecalledLease(inode);
             if (seen == null) {
-                seen = overlay(fetchOrRemoved(call, inode));
+                seen = overlay(fetchOrRemoved(call, inode, WaitRank.OTHER_MOUNT));
             }
             // If the lease was returned meanwhile, the server's answer may lack the last size.
             if (owned == null || owned.equals(ownedOrNull(inode))) {
@@ -161,19 +130,21 @@ public final class InodeReader {
      * the kernel ignores attributes that arrive after the invalidation (docs/decisions/0024).
      */
     private @Nullable Attributes underRecalledLease(InodeId inode) {
-        try (LeaseUse use = leases.tryLook(inode, LeaseMode.READ)) {
-            CachedInode known = use == null ? null : cache.inode(inode);
-            return known == null ? null : overlay(known.attributes());
-        }
+        return leases.look(
+                inode,
+                () ->
+                        cache.inode(inode) instanceof CachedInode known
+                                ? overlay(known.attributes())
+                                : null);
     }
 
     /**
      * The kernel does not report that a directory is a working directory, or that a pipe is open.
      * After their removal this mount shows their last attributes.
      */
-    private Attributes fetchOrRemoved(Call call, InodeId inode) {
+    private Attributes fetchOrRemoved(Call call, InodeId inode, WaitRank rank) {
         try {
-            return fetch(call, inode).attributes();
+            return fetch(call, inode, rank).attributes();
         } catch (FsException e) {
             Attributes removed = e.errno() == Errno.ESTALE ? cache.removed(inode) : null;
             if (removed == null) {
@@ -243,13 +214,14 @@ public final class InodeReader {
     }
 
     public Map<Name, byte[]> xattrs(Call call, InodeId inode) {
+        LockOrder.beforeWait(WaitRank.OTHER_MOUNT);
         CachedInode known = cached(inode);
         Map<Name, byte[]> xattrs = known == null ? null : known.xattrs();
         if (xattrs == null && known == null && cache.removed(inode) != null) {
             return Map.of();
         }
         if (xattrs == null) {
-            xattrs = fetch(call, inode).xattrs();
+            xattrs = fetch(call, inode, WaitRank.OTHER_MOUNT).xattrs();
         }
         return xattrs == null ? Map.of() : xattrs;
     }
@@ -258,7 +230,7 @@ public final class InodeReader {
         CachedInode known = cached(inode);
         byte[] target = known == null ? null : known.symlinkTarget();
         if (target == null) {
-            target = fetch(call, inode).symlinkTarget();
+            target = fetch(call, inode, WaitRank.OTHER_MOUNT).symlinkTarget();
         }
         if (target == null) {
             throw new FsException(Errno.EINVAL, inode + " is not a symlink");
@@ -266,9 +238,9 @@ public final class InodeReader {
         return target;
     }
 
-    private CachedInode fetch(Call call, InodeId inode) {
+    private CachedInode fetch(Call call, InodeId inode, WaitRank rank) {
         leases.onWanted(inode);
-        call.beforeWait();
+        call.beforeWait(rank);
         GetInodeReply reply = namespace.inode(inode, r -> learn(r.getLease(), () -> decode(r)));
         if (reply.getErrno() != 0) {
             throw gone(inode, reply.getErrno());
@@ -323,7 +295,7 @@ public final class InodeReader {
     }
 
     /** A requested grant has come, with new attributes. On the event loop. */
-    private void onAcquired(AcquireLeaseReply reply) {
+    void onAcquired(AcquireLeaseReply reply) {
         CachedInode fetched =
                 decode(
                         reply.getInode(),

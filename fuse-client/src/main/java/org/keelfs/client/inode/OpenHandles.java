@@ -2,6 +2,8 @@ package org.keelfs.client.inode;
 
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.LockOrder;
+import org.keelfs.base.WaitRank;
 
 /**
  * Number of open handles of an inode, and the pin at the server that keeps an inode without a name.
@@ -69,6 +71,7 @@ public final class OpenHandles {
 
     /** Waits, without the file's lock, until no unpin is on its way. EINTR at an interrupt. */
     public synchronized void awaitUnpinned() {
+        LockOrder.beforeWait(WaitRank.FILE); // The unpin may have to wait for the lock of any file.
         try {
             while (unpins > 0) {
                 wait();

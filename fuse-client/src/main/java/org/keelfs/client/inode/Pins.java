@@ -2,7 +2,6 @@ package org.keelfs.client.inode;
 
 import java.util.List;
 import java.util.Objects;
-import org.keelfs.client.api.Job;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.data.FileData;
 import org.keelfs.client.lease.Leases;
@@ -16,10 +15,11 @@ public record Pins(
         NamespaceWriter writer,
         MetadataCache cache,
         FileData data,
-        FileStates states) {
+        FileStates states,
+        InodeAccess access) {
     /** Pins a file with a locked state. Waits for the server. ESTALE: the file is gone. */
     public void pin(FileState state) {
-        var _ = writer.submitOne(Job.NONE, writer.issuePin(state.inode, true));
+        var _ = writer.submit(List.of(writer.issuePin(state.inode, true))).getFirst().orThrow();
         state.handles.pinned(true);
         state.handles.pinAcknowledged();
     }
@@ -35,7 +35,7 @@ public record Pins(
                 // A refusal means that the session has no pin there, so it needs no retry.
                 if (outcomes.get(i).errno() == null && outcomes.get(i).inode() == null) {
                     forgetGone(inodes.get(i));
-                } else if (states.tryLocked(inodes.get(i)) instanceof FileState state) {
+                } else if (access.tryLock(inodes.get(i)) instanceof FileState state) {
                     state.close(); // Drops the state if it is idle now.
                 }
             }
@@ -55,7 +55,7 @@ public record Pins(
     /** The inode does not exist any more. Drops its bytes, its state and its lease. */
     public void forgetGone(InodeId inode) {
         data.markDeleted(inode);
-        try (FileState state = states.locked(inode)) {
+        try (FileState state = access.lock(inode)) {
             state.handles.markGone();
             state.disown();
         }

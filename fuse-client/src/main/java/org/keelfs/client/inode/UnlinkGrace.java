@@ -36,6 +36,7 @@ public final class UnlinkGrace {
     private record Kept(InodeId inode, long untilNs) {}
 
     private final FileStates states;
+    private final InodeAccess access;
     private final Pins pins;
     private final ArrayDeque<Kept> kept = new ArrayDeque<>();
 
@@ -51,6 +52,7 @@ public final class UnlinkGrace {
 
     public UnlinkGrace(FileStates states, Pins pins) {
         this.states = states;
+        this.access = pins.access();
         this.pins = pins;
     }
 
@@ -107,13 +109,13 @@ public final class UnlinkGrace {
     private void unpinIf(List<InodeId> inodes, Predicate<FileState> decide) {
         List<InodeId> unpinned = new ArrayList<>();
         for (InodeId inode : inodes) {
-            FileState free = states.tryLocked(inode);
+            FileState free = access.tryLock(inode);
             if (free == null) {
                 // An open(2) may wait for these unpins, so they must not wait for a lock.
                 unpin(unpinned);
                 unpinned.clear();
             }
-            try (FileState state = free != null ? free : states.locked(inode)) {
+            try (FileState state = free != null ? free : access.lock(inode)) {
                 if (decide.test(state)) {
                     unpinned.add(inode);
                 }
@@ -160,7 +162,7 @@ public final class UnlinkGrace {
     }
 
     private void keepPinned(InodeId inode) {
-        try (FileState state = states.locked(inode)) {
+        try (FileState state = access.lock(inode)) {
             if (!state.handles.isGone()) {
                 state.handles.pinned(true);
                 keep(state);

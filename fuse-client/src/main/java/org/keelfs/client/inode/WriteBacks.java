@@ -2,13 +2,21 @@ package org.keelfs.client.inode;
 
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
+import java.util.stream.Gatherers;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.LockOrder;
 import org.keelfs.base.Plural;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.Job;
 import org.keelfs.client.data.FileData;
@@ -36,6 +44,7 @@ public final class WriteBacks {
     private final NamespaceWriter writer;
     private final FileData data;
     private final FileStates states;
+    private final InodeAccess access;
     private final Pins pins;
 
     /**
@@ -48,10 +57,15 @@ public final class WriteBacks {
             ConcurrentHashMap.newKeySet();
     private final ConcurrentHashMap.KeySetView<InodeId, Boolean> accessed =
             ConcurrentHashMap.newKeySet();
+
+    /** Access times that are on their way to the server without a WRITE lease. */
+    private final Map<InodeId, CompletableFuture<Void>> accessUnderWay = new ConcurrentHashMap<>();
+
     private final AtomicInteger calls = new AtomicInteger();
 
     public WriteBacks(NamespaceWriter writer, FileData data, FileStates states, Pins pins) {
         this.pins = pins;
+        this.access = pins.access();
         this.writer = writer;
         this.data = data;
         this.states = states;
@@ -71,7 +85,7 @@ public final class WriteBacks {
     public void sendFlushed(Collection<InodeId> flushed) {
         List<InodeId> inodes = new ArrayList<>();
         for (InodeId inode : flushed) {
-            try (FileState state = states.locked(inode)) {
+            try (FileState state = access.lock(inode)) {
                 // Count these under the lock. Otherwise an fsync(2) in between misses them.
                 data.tellAllocatedDelta(inode, state::addAllocated);
                 if (state.ownedOrNull() != null) {
@@ -126,23 +140,75 @@ public final class WriteBacks {
     public void sendSettled() {
         unsent.forEach(inode -> dropIfGone(inode, data.failure(inode)));
         sendStored();
-        if (calls.incrementAndGet() % ACCESS_CALLS == 0) {
-            unsent.addAll(accessed);
-            accessed.removeAll(unsent);
-        }
-        List<InodeId> settled = unsent.stream().filter(inode -> !data.isDirty(inode)).toList();
-        send(settled);
+        List<InodeId> read =
+                calls.incrementAndGet() % ACCESS_CALLS == 0 ? List.copyOf(accessed) : List.of();
+        read.forEach(accessed::remove);
+        unsent.addAll(read);
+        send(unsent.stream().filter(inode -> !data.isDirty(inode)).toList());
+        read.stream().gather(Gatherers.windowFixed(BATCH_MAX)).forEach(this::sendAccess);
     }
 
     /**
-     * Sends the access time of a directory or a symbolic link, which has no {@link OwnedFile}.
-     * Never fails.
+     * Sends the access times of inodes without an {@link OwnedFile}. Another mount may have the
+     * WRITE lease by now, so they must not share a batch with sizes, for which recalls wait. Never
+     * fails.
      */
-    public void sendAccess(InodeId inode) {
-        FileState state = states.ifPresent(inode);
-        if (state != null && state.ownedOrNull() == null && state.hasUnsent()) {
-            send(List.of(inode));
+    public void sendAccess(List<InodeId> inodes) {
+        LockOrder.beforeWait(WaitRank.OTHER_MOUNT);
+        var done = new CompletableFuture<Void>();
+        var times = new LinkedHashMap<InodeId, Long>();
+        try {
+            for (InodeId inode : inodes) {
+                if (states.ifPresent(inode) instanceof FileState state
+                        && state.ownedOrNull() == null
+                        && state.hasUnsent()) {
+                    queueOrAddAccess(inode, times, done);
+                }
+            }
+            if (!times.isEmpty()) {
+                submitAccess(times);
+            }
+        } catch (FsException e) {
+            LOG.debug("Access times are sent later: {}", e.getMessage());
+            accessed.addAll(times.keySet());
+        } finally {
+            times.keySet().forEach(accessUnderWay::remove);
+            done.complete(null);
         }
+    }
+
+    private void queueOrAddAccess(
+            InodeId inode, Map<InodeId, Long> times, CompletableFuture<Void> done) {
+        try (FileState state = access.tryLock(inode)) {
+            if (state == null || state.ownedOrNull() != null || accessUnderWay.containsKey(inode)) {
+                accessed.add(inode);
+            } else if (state.hasUnsent() && !state.isSending() && !tryQueue(state, 0)) {
+                accessUnderWay.put(inode, done);
+                times.put(inode, state.unsentAccessNs());
+            }
+        }
+    }
+
+    private void submitAccess(Map<InodeId, Long> times) {
+        List<IssuedCommand> commands = new ArrayList<>();
+        times.forEach((inode, ns) -> commands.add(command(inode, Unsent.NOTHING.withAccess(ns))));
+        try (NamespaceWriter.PendingChange _ = writer.change(times.keySet())) {
+            var _ = writer.submit(Job.NONE, commands, _ -> {});
+        }
+        times.forEach(
+                (inode, ns) -> {
+                    try (FileState state = access.lock(inode)) {
+                        state.onAccessSent(ns);
+                    }
+                });
+    }
+
+    /**
+     * The request that is taking an access time of a locked file to the server, or null. It could
+     * overtake a command that sets the access time.
+     */
+    public @Nullable CompletableFuture<Void> accessUnderWay(FileState state) {
+        return accessUnderWay.get(state.inode);
     }
 
     /** Sends size and times of these files in few round trips. */
@@ -152,33 +218,54 @@ public final class WriteBacks {
         }
     }
 
-    /** Locks each state only to take changes or to put them back, so the order does not matter. */
+    /**
+     * The changes of one file in a batch, and the future through which its state gets the outcome.
+     */
+    private record SentFile(
+            InodeId inode, Unsent value, CompletableFuture<Consumer<FileState>> ended) {}
+
+    /**
+     * A thread may wait for this batch while it holds the locks of any files. So the sender waits
+     * for no lock from the first file that it takes until it has ended all those waits.
+     */
     private void sendBatch(List<InodeId> inodes) {
-        List<InodeId> sent = new ArrayList<>();
-        List<Unsent> values = new ArrayList<>();
-        List<IssuedCommand> commands = new ArrayList<>();
-        for (InodeId inode : inodes) {
-            unsent.remove(inode);
-            try (FileState state = states.tryLocked(inode)) {
-                if (state == null) {
+        List<SentFile> sent = new ArrayList<>();
+        LockOrder.onAcquired(WaitRank.WRITE_BACK, 0);
+        try {
+            inodes.forEach(inode -> queueOrAdd(inode, sent));
+            if (!sent.isEmpty()) {
+                submit(sent);
+            }
+        } catch (FsException e) {
+            LOG.warn(
+                    "{} could not be sent yet: {}",
+                    Plural.of(sent.size(), "file size"),
+                    e.getMessage());
+        } finally {
+            // This has no effect on the files whose outcome is known.
+            sent.forEach(file -> file.ended.complete(state -> putBack(state, file.value)));
+            LockOrder.onReleased(WaitRank.WRITE_BACK, 0);
+        }
+        sent.forEach(file -> access.lock(file.inode).close()); // Locking enters the outcome.
+    }
+
+    private void queueOrAdd(InodeId inode, List<SentFile> sent) {
+        unsent.remove(inode);
+        try (FileState state = access.tryLock(inode)) {
+            if (state == null) {
+                unsent.add(inode);
+            } else if (state.ownedOrNull() != null && state.hasUnsent() && !state.isSending()) {
+                long sizeMax = data.storedSize(inode);
+                if (state.hasUnsentSizeAbove(sizeMax)) {
                     unsent.add(inode);
-                } else if (state.hasUnsent() && !state.isSending()) {
-                    long sizeMax = data.storedSize(inode);
-                    if (state.hasUnsentSizeAbove(sizeMax)) {
-                        unsent.add(inode);
-                    }
-                    if (!tryQueue(state, sizeMax)) {
-                        Unsent taken = state.takeUnsent(sizeMax);
-                        state.sending(true);
-                        sent.add(inode);
-                        values.add(taken);
-                        commands.add(command(inode, taken));
-                    }
+                }
+                if (!tryQueue(state, sizeMax)) {
+                    sent.add(
+                            new SentFile(
+                                    inode, state.takeUnsent(sizeMax), new CompletableFuture<>()));
+                    state.onSending(sent.getLast().ended);
                 }
             }
-        }
-        if (!commands.isEmpty()) {
-            submit(sent, values, commands);
         }
     }
 
@@ -204,45 +291,36 @@ public final class WriteBacks {
         return sent;
     }
 
-    private void submit(List<InodeId> sent, List<Unsent> values, List<IssuedCommand> commands) {
-        try (NamespaceWriter.PendingChange _ = writer.change(sent)) {
-            List<CommandOutcome> outcomes = writer.submit(commands);
+    private void submit(List<SentFile> sent) {
+        try (NamespaceWriter.PendingChange _ =
+                writer.change(sent.stream().map(SentFile::inode).toList())) {
+            List<CommandOutcome> outcomes =
+                    writer.submit(
+                            sent.stream().map(file -> command(file.inode, file.value)).toList());
             for (int i = 0; i < sent.size(); i++) {
-                finish(sent.get(i), values.get(i), outcomes.get(i).errno());
-            }
-        } catch (FsException e) {
-            LOG.warn(
-                    "{} could not be sent yet: {}",
-                    Plural.of(sent.size(), "file size"),
-                    e.getMessage());
-            for (int i = 0; i < sent.size(); i++) {
-                putBack(sent.get(i), values.get(i));
+                SentFile file = sent.get(i);
+                Errno refused = outcomes.get(i).errno();
+                file.ended.complete(state -> finish(state, file.value, refused));
             }
         }
     }
 
-    private void finish(InodeId inode, Unsent value, @Nullable Errno refused) {
-        try (FileState state = states.locked(inode)) {
-            if (refused != null
-                    && refused != Errno.ESTALE
-                    && state.ownedOrNull() != null
-                    && !state.handles.isGone()) {
-                LOG.warn("{}: the server refused its size: {}", inode, refused);
-                state.putBack(value);
-            }
-            state.sending(false);
+    private static void finish(FileState state, Unsent value, @Nullable Errno refused) {
+        if (refused != null
+                && refused != Errno.ESTALE
+                && state.ownedOrNull() != null
+                && !state.handles.isGone()) {
+            LOG.warn("{}: the server refused its size: {}", state.inode, refused);
+            state.putBack(value);
         }
     }
 
-    private void putBack(InodeId inode, Unsent value) {
-        try (FileState state = states.locked(inode)) {
-            if (state.ownedOrNull() != null) {
-                state.putBack(value);
-                unsent.add(inode);
-            } else if (value.isChange() && !state.handles.isGone()) {
-                state.errors.add(Errno.EIO); // The change is lost with its lease.
-            }
-            state.sending(false);
+    private void putBack(FileState state, Unsent value) {
+        if (state.ownedOrNull() != null) {
+            state.putBack(value);
+            unsent.add(state.inode);
+        } else if (value.isChange() && !state.handles.isGone()) {
+            state.errors.add(Errno.EIO); // The change is lost with its lease.
         }
     }
 
@@ -270,7 +348,7 @@ public final class WriteBacks {
         unlessGone(
                 inode,
                 () -> {
-                    try (FileState state = states.locked(inode)) {
+                    try (FileState state = access.lock(inode)) {
                         sendLocked(state);
                     }
                 });
@@ -312,6 +390,42 @@ public final class WriteBacks {
         sendAsItIs(state);
     }
 
+    /**
+     * Makes a locked file longer by a command that the server checks against the quotas. This is
+     * for growth that is too large for the mount to decide.
+     *
+     * @param nowNs the new modification time
+     * @throws FsException EDQUOT; or the error that the program has already got during the wait
+     */
+    public void extend(Call call, FileState state, long size, long nowNs) {
+        call.beforeWait(WaitRank.SERVER);
+        OwnedFile file = state.owned();
+        if (file.trimBound() > file.size()) {
+            data.trim(state.inode, file.size(), file.trimBound());
+            file.trimmed();
+        }
+        sendBeforeResize(state, size);
+        FsException.require(file.equals(state.ownedOrNull()), Errno.EIO, "the lease was lost");
+        IssuedCommand grow = command(state.inode, new Unsent(size, nowNs, 0, 0, false));
+        var answered = new AtomicReference<@Nullable Errno>();
+        try (NamespaceWriter.PendingChange _ = writer.change(List.of(state.inode))) {
+            Consumer<Errno> early =
+                    errno -> {
+                        answered.compareAndSet(null, errno);
+                        Call.answerEarly(errno);
+                    };
+            var _ =
+                    writer.submitToTheEnd(call.job(), List.of(grow.checkingQuota(true)), early)
+                            .getFirst()
+                            .orThrow();
+            file.onWrite(size, nowNs, false);
+        }
+        if (answered.get() instanceof Errno errno) {
+            throw new FsException(
+                    errno, state.inode + ": the call has ended while it was extended");
+        }
+    }
+
     private void sendAsItIs(FileState state) {
         state.awaitSent();
         if (!tryQueueAll(state)) {
@@ -338,15 +452,15 @@ public final class WriteBacks {
      */
     public void storeWhole(Call call, InodeId inode) {
         if (data.isDirty(inode)) {
-            call.beforeWait();
+            call.beforeWait(WaitRank.SERVER);
             data.flush(inode);
         }
         if (states.ifPresent(inode) == null) {
             return;
         }
-        try (FileState state = states.locked(call, inode)) {
+        try (FileState state = access.lock(call, inode)) {
             if (state.isSending() || data.isDirty(inode) || !tryQueueAll(state)) {
-                call.beforeWait();
+                call.beforeWait(WaitRank.SERVER);
                 sendLocked(state);
             }
             Errno lost = state.errors.after(state.errors.toldBefore());

@@ -11,6 +11,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.ToLongFunction;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.SystemCall;
 import org.keelfs.client.cache.CachedDirectory;
@@ -240,7 +241,7 @@ public final class KernelNames {
     public void awaitExpired(Call call, InodeId directory) {
         Directory told = directories.get(directory);
         while (told != null && isExpiring(told)) {
-            call.beforeWait();
+            call.beforeWait(WaitRank.OTHER_MOUNT);
             if (kernel.isLockedByAsker(directory) && !SystemCall.of(call.pid()).locksNothing()) {
                 FsException.require(
                         !kernel.repeatsAfterStale(call.pid()),

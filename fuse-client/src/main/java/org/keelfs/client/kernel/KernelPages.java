@@ -112,7 +112,7 @@ public final class KernelPages {
     public long beginFill(Call call) {
         long stamp = lock.tryReadLock();
         if (stamp == 0) {
-            call.beforeWait();
+            call.requireMayBlock();
             stamp = lock.readLock();
         }
         fills.incrementAndGet();
@@ -133,7 +133,7 @@ public final class KernelPages {
     public long beginWrite(Call call, long asOf) {
         long stamp = lock.tryWriteLock();
         if (stamp == 0) {
-            call.beforeWait();
+            call.requireMayBlock();
             stamp = lock.writeLock();
         }
         if (asOf < 0 || fills.get() == asOf) {

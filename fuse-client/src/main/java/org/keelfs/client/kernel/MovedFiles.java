@@ -87,7 +87,7 @@ public final class MovedFiles {
 
     /** False also when this process may not inspect the caller (proc_pid_syscall(5)). */
     private static boolean isInRename(Call call) {
-        call.beforeWait();
+        call.requireMayBlock();
         return SystemCall.of(call.pid()).isRename();
     }
 }

@@ -2,6 +2,8 @@ package org.keelfs.client.kernel;
 
 import java.util.Collection;
 import java.util.function.UnaryOperator;
+import org.keelfs.base.LockOrder;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
@@ -20,6 +22,7 @@ public record RootedKernelCache(KernelCache kernel, UnaryOperator<InodeId> nodei
 
     @Override
     public boolean invalidateData(InodeId inode, long offset, long length) {
+        LockOrder.beforeWait(WaitRank.OTHER_MOUNT);
         return kernel.invalidateData(out(inode), offset, length);
     }
 
@@ -30,6 +33,7 @@ public record RootedKernelCache(KernelCache kernel, UnaryOperator<InodeId> nodei
 
     @Override
     public void expireNames(InodeId directory, Collection<Name> names) {
+        LockOrder.beforeWait(WaitRank.OTHER_MOUNT);
         kernel.expireNames(out(directory), names);
     }
 

@@ -11,6 +11,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
@@ -61,7 +62,7 @@ public final class TruncateBarrier {
 
     /** Runs a truncation. */
     public Attributes run(Call call, InodeId inode, Supplier<Attributes> truncate) {
-        call.beforeWait();
+        call.beforeWait(WaitRank.OTHER_MOUNT);
         var mine = new Truncation(call.pid(), new CompletableFuture<>());
         underWay.put(inode, mine);
         try {
@@ -92,14 +93,14 @@ public final class TruncateBarrier {
         onCall(call, inode);
         if (expected.containsKey(inode) && !underWay.containsKey(inode)) {
             // The kernel begins a truncation before this mount hears of it.
-            call.beforeWait();
+            call.beforeWait(WaitRank.OTHER_MOUNT);
             LockSupport.parkNanos(ARRIVES_NS);
         }
         Truncation other = underWay.get(inode);
         if (other == null) {
             return false;
         }
-        call.beforeWait();
+        call.beforeWait(WaitRank.OTHER_MOUNT);
         try {
             return deadlines.get(other.ended, deadlines.next());
         } catch (InterruptedException e) {

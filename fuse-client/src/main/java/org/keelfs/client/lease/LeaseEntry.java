@@ -10,6 +10,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.RankedLock;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.lease.TimeSlices.Slice;
 import org.keelfs.lease.LeaseHolder;
 import org.keelfs.lease.LeaseMode;
@@ -42,7 +43,7 @@ final class LeaseEntry implements AutoCloseable {
     /** A program in a loop comes back within this time. */
     private static final long IDLE_NS = Slice.SHORTEST.idleNs();
 
-    private final RankedLock lock = new RankedLock("lease", 3);
+    private final RankedLock lock = new RankedLock(WaitRank.MONITOR, 0);
 
     final Condition changed = lock.newCondition();
     final LeaseHolder holder = new LeaseHolder();

@@ -9,6 +9,8 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.LockOrder;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
@@ -129,17 +131,23 @@ public final class Leases {
     }
 
     /**
-     * Uses a lease for one look at cached state, of which the caller keeps nothing. This works
-     * during a recall too, until the kernel's caches are empty. Null when the server must grant the
-     * lease first. Never waits.
+     * Takes one look at state that is cached under READ. This works during a recall too, until the
+     * kernel's caches are empty. Never waits.
+     *
+     * @param view must not wait, and the caller must keep nothing of its result
+     * @return null if the server must grant the lease first
      */
-    public @Nullable LeaseUse tryLook(InodeId inode, LeaseMode needed) {
+    public <T> @Nullable T look(InodeId inode, Supplier<@Nullable T> view) {
         LeaseEntry entry = entries.get(inode);
         if (entry == null || !isInTime()) {
             return null;
         }
+        LeaseUse use;
         try (LeaseEntry _ = entry.lock()) {
-            return entry.tryLook(needed);
+            use = entry.tryLook(LeaseMode.READ);
+        }
+        try (use) {
+            return use == null ? null : view.get();
         }
     }
 
@@ -198,6 +206,7 @@ public final class Leases {
             Supplier<LeaseMode> needed,
             BooleanSupplier kernelIo,
             Consumer<AcquireLeaseReply> learn) {
+        LockOrder.beforeWait(WaitRank.OTHER_MOUNT);
         long deadlineNs = deadlines.next();
         onWanted(inode);
         while (true) {
@@ -280,6 +289,7 @@ public final class Leases {
      * @param learn as for {@link #use}
      */
     public void acquireForWriting(List<InodeId> inodes, Consumer<AcquireLeaseReply> learn) {
+        LockOrder.beforeWait(WaitRank.OTHER_MOUNT);
         var request = AcquireLeasesRequest.newBuilder();
         List<LeaseEntry> asked = new ArrayList<>();
         for (InodeId inode : inodes) {

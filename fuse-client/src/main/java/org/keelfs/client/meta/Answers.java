@@ -8,7 +8,9 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.LockOrder;
 import org.keelfs.base.Plural;
+import org.keelfs.base.WaitRank;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 
@@ -29,6 +31,7 @@ final class Answers {
      * threads.
      */
     static <T> T await(CompletableFuture<T> future, String what) {
+        LockOrder.beforeWait(WaitRank.SERVER);
         try {
             return future.get();
         } catch (InterruptedException e) {

@@ -3,6 +3,8 @@ package org.keelfs.client.meta;
 import com.google.protobuf.ByteString;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import org.keelfs.base.LockOrder;
+import org.keelfs.base.WaitRank;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.rpc.Rpcs;
@@ -28,6 +30,7 @@ public record NamespaceClient(
 
     public LookupReply lookup(
             InodeId parent, Name name, boolean withLayout, Consumer<LookupReply> onArrival) {
+        LockOrder.beforeWait(WaitRank.OTHER_MOUNT);
         settle.run();
         ByteString bytes = ByteString.copyFrom(name.bytes());
         return session.call(
@@ -56,6 +59,7 @@ public record NamespaceClient(
      */
     public ReadDirectoryReply readDirectory(
             ReadDirectoryRequest.Builder request, Consumer<ReadDirectoryReply> onArrival) {
+        LockOrder.beforeWait(WaitRank.OTHER_MOUNT);
         settleOne.accept(new InodeId(request.getInode()));
         return session.call(Rpcs.READ_DIRECTORY, id -> request.setSession(id).build(), onArrival);
     }

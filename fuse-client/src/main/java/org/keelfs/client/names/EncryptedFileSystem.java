@@ -10,6 +10,7 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.AttributeChange;
 import org.keelfs.client.api.AttributesAnswer;
 import org.keelfs.client.api.Call;
@@ -84,7 +85,7 @@ public final class EncryptedFileSystem extends ForwardingFileSystem {
 
     /** The stored name of the entry with this cookie. Null if there is none, or if it decrypts. */
     private @Nullable Name unverifiedAt(Call call, InodeId parent, long cookie) {
-        call.beforeWait();
+        call.beforeWait(WaitRank.OTHER_MOUNT);
         long handle;
         try {
             handle = inner.openDirectory(call, parent, OpenFlags.READ_ONLY).handle();
@@ -263,7 +264,7 @@ public final class EncryptedFileSystem extends ForwardingFileSystem {
 
     @Override
     public byte[] readLink(Call call, InodeId inode) {
-        call.beforeWait(); // The keys may have to fetch a newer generation.
+        call.beforeWait(WaitRank.SERVER); // The keys may have to fetch a newer generation.
         return keys.decrypt(inner.readLink(call, inode), TARGET);
     }
 
@@ -304,7 +305,7 @@ public final class EncryptedFileSystem extends ForwardingFileSystem {
         }
         Name stored = storedAttribute(inode, name, Errno.ENODATA);
         byte[] value = inner.getXattr(call, inode, stored);
-        call.beforeWait(); // The keys may have to fetch a newer generation.
+        call.beforeWait(WaitRank.SERVER); // The keys may have to fetch a newer generation.
         return keys.decrypt(value, stored.bytes());
     }
 

@@ -64,7 +64,9 @@ final class DirectBatch implements BatchSource {
     public void addTo(SubmitRequest.Builder request) {
         request.addAllCommands(commands);
         for (int i = 0; i < breaks.size(); i++) {
-            boolean isOfJob = !commands.get(i).hasPin() && !commands.get(i).hasWriteBack();
+            Command command = commands.get(i);
+            boolean isOfJob =
+                    command.getChecksQuota() || (!command.hasPin() && !command.hasWriteBack());
             if (givenUp
                     || (isOfJob && job.isStopped())
                     || breaks.get(i).stream().anyMatch(BooleanSupplier::getAsBoolean)) {

@@ -18,7 +18,9 @@ import org.keelfs.base.Clock;
 import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.LockOrder;
 import org.keelfs.base.Plural;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Job;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.lease.AwaitedUse;
@@ -272,6 +274,20 @@ public final class NamespaceWriter {
      */
     public List<CommandOutcome> submit(
             Job job, List<IssuedCommand> commands, Consumer<SubmitReply> onArrival) {
+        LockOrder.beforeWait(WaitRank.OTHER_MOUNT);
+        return send(job, commands, onArrival);
+    }
+
+    /**
+     * Submits commands that change only inodes whose WRITE lease this mount keeps until the reply.
+     * The server lets them pass all other requests, so the caller may hold leases and locks.
+     */
+    public List<CommandOutcome> submitOwned(Job job, List<IssuedCommand> commands) {
+        return send(job, commands, _ -> {});
+    }
+
+    private List<CommandOutcome> send(
+            Job job, List<IssuedCommand> commands, Consumer<SubmitReply> onArrival) {
         var batch = new DirectBatch(job, commands, leases, unsettled);
         drain();
         Consumer<SubmitReply> learn =
@@ -286,9 +302,9 @@ public final class NamespaceWriter {
         return learned(commands, session.submit(batch, learn));
     }
 
-    /** Submits the mount's own commands, such as pins and write-backs, and waits. */
+    /** Submits pins, or write-backs under a WRITE lease, which belong to no job, and waits. */
     public List<CommandOutcome> submit(List<IssuedCommand> commands) {
-        return submit(Job.NONE, commands, _ -> {});
+        return submitOwned(Job.NONE, commands);
     }
 
     private List<CommandOutcome> learned(
@@ -342,7 +358,8 @@ public final class NamespaceWriter {
     }
 
     /**
-     * Submits commands to the end, and takes the leases in their reply.
+     * Submits commands to the end, and takes the leases in their reply. The caller declares its
+     * wait if they may recall a lease.
      *
      * @param onArrival as for {@link MetadataSession#call}. Skipped while leases are out of time,
      *     because a grant that has waited through a pause may be broken by now
@@ -413,6 +430,7 @@ public final class NamespaceWriter {
 
     /** Waits until all that was answered before this call is at the server, or lost. */
     public void drain() {
+        LockOrder.beforeWait(WaitRank.SERVER);
         if (idle) {
             return;
         }
@@ -505,6 +523,7 @@ public final class NamespaceWriter {
 
     @SuppressWarnings("WaitNotInLoop") // the loops are the callers'
     private void awaitMove(long deadlineNs) {
+        LockOrder.beforeWait(WaitRank.SERVER);
         session.requireAdmitted();
         long leftNs = deadlines.leftNs(deadlineNs);
         if (leftNs <= 0) {

@@ -11,10 +11,12 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileSystemStatistics;
 import org.keelfs.client.cache.CachedInode;
 import org.keelfs.client.inode.InodeReader;
+import org.keelfs.client.inode.InodeUse;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.quota.QuotaLedger.Room;
 import org.keelfs.model.Attributes;
@@ -76,9 +78,9 @@ public final class MountQuotas {
 
     // ---- growth ----
 
-    /** Room for a new size of a file. The caller uses its WRITE lease. */
-    public Reservation grow(Call call, InodeId inode, long size) {
-        return areAbsent() ? Reservation.none() : grow(call, reader.underLease(call, inode), size);
+    /** Room for a new size of a file, whose WRITE lease the caller uses. */
+    public Reservation grow(Call call, InodeUse file, long size) {
+        return areAbsent() ? Reservation.none() : grow(call, file.attributes(call), size);
     }
 
     private Reservation grow(Call call, Attributes file, long size) {
@@ -135,11 +137,11 @@ public final class MountQuotas {
      * write(2) allows.
      */
     public Reservation write(
-            Call call, InodeId inode, long offset, boolean append, ByteBuffer source) {
+            Call call, InodeUse use, long offset, boolean append, ByteBuffer source) {
         if (areAbsent()) {
             return Reservation.none();
         }
-        Attributes file = reader.underLease(call, inode);
+        Attributes file = use.attributes(call);
         long at = append ? file.size() : offset;
         if (!source.hasRemaining() || at > FileSize.MAX_BYTES - source.remaining()) {
             return Reservation.none();
@@ -257,13 +259,17 @@ public final class MountQuotas {
             amount = withTree(call, moved).minus(freed).max(Usage.ZERO);
         }
         Reservation room = rooms.reserve(call, gained, amount);
+        // Other mounts may add any amount to a tree between the question and the move.
+        boolean needsServer =
+                room.needsServer() || (moved.isDirectory() && !amount.equals(Usage.ZERO));
         return new Reservation(
                 used -> {
                     if (used) {
                         rooms.onMoved(moved);
                     }
                     room.end(used);
-                });
+                },
+                needsServer);
     }
 
     /**
@@ -278,7 +284,7 @@ public final class MountQuotas {
         }
         boolean isLarge = file.size() > SMALL_BYTES;
         if (isLarge && unsent.writeBacks().isIncomplete(file.inode())) {
-            call.beforeWait();
+            call.beforeWait(WaitRank.SERVER);
             unsent.trySend(file.inode());
         }
         return new Reservation(
@@ -289,7 +295,8 @@ public final class MountQuotas {
                             rooms.ledger.forgetAnswers();
                         }
                     }
-                });
+                },
+                false);
     }
 
     private List<Room> above(Call call, InodeId inode, boolean anew) {
@@ -307,7 +314,7 @@ public final class MountQuotas {
      * the directory.
      */
     private Usage below(Call call, InodeId directory) {
-        call.beforeWait();
+        call.beforeWait(WaitRank.SERVER);
         rooms.send(true, false);
         RoomReply reply = rooms.ask(directory, List.of());
         if (reply.getErrno() != 0) {
@@ -329,7 +336,7 @@ public final class MountQuotas {
         if (areAbsent()) {
             return whole;
         }
-        call.beforeWait();
+        call.beforeWait(WaitRank.SERVER);
         rooms.send(false, false);
         var size = new Usage(whole.blocks(), whole.inodes());
         var left = new Usage(whole.blocksFree(), whole.inodesFree());

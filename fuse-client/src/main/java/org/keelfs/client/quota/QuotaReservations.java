@@ -1,16 +1,13 @@
 package org.keelfs.client.quota;
 
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.base.Poll;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.quota.QuotaLedger.Found;
@@ -20,7 +17,6 @@ import org.keelfs.model.InodeId;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.QuotaAccount;
 import org.keelfs.schema.Usage;
-import org.keelfs.wire.proto.QuotaProto.QuotaTurnRequest;
 import org.keelfs.wire.proto.QuotaProto.RoomReply;
 import org.keelfs.wire.proto.QuotaProto.RoomRequest;
 import org.slf4j.Logger;
@@ -38,14 +34,6 @@ final class QuotaReservations {
      * ledger decides as it is.
      */
     private static final int ROUNDS_MAX = 8;
-
-    /**
-     * A malicious client can take every turn. So a call goes on without one after this time, three
-     * turns of dead mounts.
-     */
-    private static final long TURN_WAIT_NS = TimeUnit.SECONDS.toNanos(30);
-
-    private static final long TURN_PAUSE_NS = TimeUnit.MILLISECONDS.toNanos(20);
 
     final QuotaLedger ledger = new QuotaLedger();
     private final MetadataSession session;
@@ -78,7 +66,7 @@ final class QuotaReservations {
             if (known != null) {
                 return known;
             }
-            call.beforeWait();
+            call.beforeWait(WaitRank.SERVER);
         }
         // After an error no quota applies: the call itself meets the error too.
         List<Room> before = ledger.lastAbove(inode);
@@ -136,58 +124,12 @@ final class QuotaReservations {
     /** Reserves the amount, or throws EDQUOT. */
     Reservation reserve(Call call, Search search, Usage amount) {
         ledger.onWanted(amount);
-        if (!QuotaLedger.isLarge(amount) || search.rooms(false).isEmpty()) {
-            return fromLedger(call, search, amount);
-        }
-        call.beforeWait();
-        long turn = awaitTurn();
-        try {
+        boolean isLarge = QuotaLedger.isLarge(amount) && !search.rooms(false).isEmpty();
+        if (isLarge) {
+            // A server of release 0.2.0 does not check the command, so the figures must be fresh.
+            call.beforeWait(WaitRank.SERVER);
             var _ = search.rooms(true);
-            Reservation room = fromLedger(call, search, amount);
-            return new Reservation(
-                    used -> {
-                        room.end(used);
-                        endTurn(turn);
-                    });
-        } catch (RuntimeException e) {
-            endTurn(turn);
-            throw e;
         }
-    }
-
-    /** No allowance covers a large call. So the large calls of all mounts take turns. */
-    private long awaitTurn() {
-        long turn = ThreadLocalRandom.current().nextLong();
-        boolean _ =
-                Poll.until(
-                        Duration.ofNanos(TURN_WAIT_NS),
-                        Duration.ofNanos(TURN_PAUSE_NS),
-                        () -> askForTurn(turn, false));
-        return turn;
-    }
-
-    /** The server counts the call before the next turn begins. */
-    private void endTurn(long turn) {
-        if (session.isClosed()) {
-            return;
-        }
-        session.execute(
-                () -> {
-                    try {
-                        send(true, false);
-                        boolean _ = askForTurn(turn, true);
-                    } catch (FsException e) {
-                        LOG.debug("The turn ends by its time: {}", e.getMessage());
-                    }
-                });
-    }
-
-    private boolean askForTurn(long turn, boolean ends) {
-        var request = QuotaTurnRequest.newBuilder().setCall(turn).setEnds(ends);
-        return session.call(Rpcs.QUOTA_TURN, id -> request.setSession(id).build()).getGranted();
-    }
-
-    private Reservation fromLedger(Call call, Search search, Usage amount) {
         boolean hasFreed = false;
         for (int round = 0; ; round++) {
             List<Room> rooms = search.rooms(round > 0);
@@ -195,9 +137,9 @@ final class QuotaReservations {
                 return Reservation.none();
             }
             if (ledger.tryReserve(rooms, amount, round < ROUNDS_MAX)) {
-                return new Reservation(used -> onEnded(search, rooms, amount, used));
+                return new Reservation(used -> onEnded(search, rooms, amount, used), isLarge);
             }
-            call.beforeWait();
+            call.beforeWait(WaitRank.SERVER);
             Room lacking = ledger.lacking(rooms, amount);
             if (lacking != null
                     && hasFreed

@@ -9,18 +9,28 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Reservation implements AutoCloseable {
     private final @Nullable Consumer<Boolean> onEnd;
+    private final boolean needsServer;
     private boolean used;
 
     /**
      * @param onEnd hears whether the room was used
      */
-    Reservation(@Nullable Consumer<Boolean> onEnd) {
+    Reservation(@Nullable Consumer<Boolean> onEnd, boolean needsServer) {
+        this.needsServer = needsServer;
         this.onEnd = onEnd;
     }
 
     /** For a call that no quota limits. */
     public static Reservation none() {
-        return new Reservation(null);
+        return new Reservation(null, false);
+    }
+
+    /**
+     * Whether the amount is more than a mount may add on its own. The call must then make its
+     * change with a command that the server checks against the quotas, and must not queue it.
+     */
+    public boolean needsServer() {
+        return needsServer;
     }
 
     /** The call has made its change. */

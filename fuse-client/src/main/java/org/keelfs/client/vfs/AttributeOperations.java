@@ -6,19 +6,20 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.AttributeChange;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.data.FileData;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
+import org.keelfs.client.inode.InodeAccess;
 import org.keelfs.client.inode.InodeReader;
+import org.keelfs.client.inode.InodeUse;
 import org.keelfs.client.inode.OwnedFile;
 import org.keelfs.client.inode.Unsent;
 import org.keelfs.client.inode.WriteBacks;
 import org.keelfs.client.kernel.TruncateBarrier;
-import org.keelfs.client.lease.LeaseUse;
-import org.keelfs.client.lease.Leases;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.client.quota.MountQuotas;
 import org.keelfs.client.quota.Reservation;
@@ -42,12 +43,12 @@ final class AttributeOperations {
     /** Chunks whose sectors are counted: each one costs a round trip to the nodes. */
     private static final int COUNTED_CHUNKS_MAX = 64;
 
-    private final Leases leases;
     private final FileWriters writers;
     private final NamespaceWriter writer;
     private final MetadataCache cache;
     private final FileData data;
     private final FileStates states;
+    private final InodeAccess access;
     private final MountQuotas quotas;
     private final Clock clock;
     private final InodeReader reader;
@@ -66,12 +67,13 @@ final class AttributeOperations {
             int chunkBytes) {
         this.freeSpace = freeSpace;
         this.locks = locks;
-        this.leases = parts.leases();
+
         this.writers = parts.writers();
         this.writer = parts.writer();
         this.cache = parts.cache();
         this.data = parts.data();
         this.states = parts.states();
+        this.access = parts.access();
         this.quotas = parts.quotas();
         this.clock = clock;
         this.reader = parts.reader();
@@ -93,7 +95,7 @@ final class AttributeOperations {
         Long size = change.size();
         if (size == null) {
             try (Reservation room = quotas.chown(call, inode, change.uid(), change.gid())) {
-                Attributes changed = setOrRemoved(call, inode, change);
+                Attributes changed = setOrRemoved(call, inode, change, room.needsServer());
                 room.use();
                 return changed;
             }
@@ -101,18 +103,18 @@ final class AttributeOperations {
         if (size < 0 || size > FileSize.MAX_BYTES) {
             throw new FsException(size < 0 ? Errno.EINVAL : Errno.EFBIG);
         }
-        try (LeaseUse use = leases.tryUse(inode, LeaseMode.WRITE, false)) {
+        try (InodeUse use = access.tryUse(inode, LeaseMode.WRITE)) {
             if (use != null && kernelKnowsSize(inode)) {
-                return setSize(call, inode, size, change);
+                return setSize(call, use, size, change);
             }
         }
         return truncateBarrier.run(
                 call,
                 inode,
                 () -> {
-                    try (LeaseUse _ =
-                            reader.use(inode, LeaseMode.WRITE, () -> holdsUpRecall(inode))) {
-                        return setSize(call, inode, size, change);
+                    try (InodeUse use =
+                            access.use(call, inode, LeaseMode.WRITE, () -> holdsUpRecall(inode))) {
+                        return setSize(call, use, size, change);
                     }
                 });
     }
@@ -133,21 +135,21 @@ final class AttributeOperations {
         return file != null && (file.isMadeHere || file.wasTruncated);
     }
 
-    /** The caller uses the WRITE lease. */
-    private Attributes setSize(Call call, InodeId inode, long size, AttributeChange change) {
-        Attributes known = reader.underLease(call, inode);
-        try (Reservation room = quotas.grow(call, inode, size);
-                FileState state = states.locked(call, inode)) {
+    private Attributes setSize(Call call, InodeUse use, long size, AttributeChange change) {
+        Attributes known = use.attributes(call);
+        try (Reservation room = quotas.grow(call, use, size);
+                FileState state = access.lock(call, use.inode())) {
             locks.check(change.handle());
             writers.beforeWrite(call, state);
             OwnedFile file = state.owned();
             Attributes resized;
-            if (known.flags() == 0 && change.isLikeWrite() && grow(state, size, change)) {
+            boolean mayDecide = known.flags() == 0 && change.isLikeWrite() && !room.needsServer();
+            if (mayDecide && grow(state, size, change)) {
                 resized = reader.overlay(known);
             } else {
-                call.beforeWait();
+                call.beforeWait(WaitRank.SERVER);
                 resize(state, size);
-                resized = apply(call, state, change);
+                resized = apply(call, state, change, room.needsServer());
             }
             file.wasTruncated = true;
             room.use();
@@ -179,12 +181,13 @@ final class AttributeOperations {
         boolean mayChange = call.caller().isOwnerOrCapable(now);
         return now.isDirectory() || !mayChange
                 ? now
-                : setOrRemoved(call, inode, AttributeChange.KILL_SUIDGID);
+                : setOrRemoved(call, inode, AttributeChange.KILL_SUIDGID, false);
     }
 
-    private Attributes setOrRemoved(Call call, InodeId inode, AttributeChange change) {
+    private Attributes setOrRemoved(
+            Call call, InodeId inode, AttributeChange change, boolean needsServer) {
         try {
-            return setKeepingSize(call, inode, change);
+            return setKeepingSize(call, inode, change, needsServer);
         } catch (FsException e) {
             boolean gone = e.errno() == Errno.ENOENT || e.errno() == Errno.ESTALE;
             Attributes removed = gone ? cache.removed(inode) : null;
@@ -198,27 +201,44 @@ final class AttributeOperations {
     }
 
     /**
-     * Without WRITE the command may queue behind a recall of this mount's READ lease. The recall
-     * waits for an open(2), which needs the file's lock. So the lock is free during this wait.
+     * Without WRITE the command may wait for other mounts, so the file's lock is free meanwhile.
+     *
+     * @param needsServer see {@link Reservation#needsServer}
      */
-    private Attributes setKeepingSize(Call call, InodeId inode, AttributeChange change) {
-        try (FileState state = states.locked(call, inode)) {
-            Attributes changed = tryApply(call, state, change);
+    private Attributes setKeepingSize(
+            Call call, InodeId inode, AttributeChange change, boolean needsServer) {
+        boolean isChown = change.uid() != null || change.gid() != null;
+        try (FileState state = lockBehindAccessTime(call, inode, change)) {
+            Attributes changed = needsServer ? null : tryApply(call, state, change);
             if (changed != null) {
                 return changed;
             }
-            call.beforeWait();
-            state.awaitSent(); // The lease may go back meanwhile.
+            call.beforeWait(WaitRank.SERVER);
+            state.awaitSent();
             if (state.ownedOrNull() != null) {
-                return submitOwned(call, state, change);
+                return submitOwned(call, state, change, isChown);
             }
             if (change.atimeNs() != null) {
                 state.dropAccess(); // Otherwise an earlier read could overtake the command.
             }
         }
+        IssuedCommand set = command(call, inode, change).checkingQuota(isChown);
         try (NamespaceWriter.PendingChange _ = writer.change(List.of(inode))) {
-            return reader.overlay(
-                    writer.submitOne(call.job(), command(call, inode, change)).inodeOrThrow());
+            return reader.overlay(writer.submitOne(call.job(), set).inodeOrThrow());
+        }
+    }
+
+    /** The access time of an earlier read must reach the server before one that a program sets. */
+    private FileState lockBehindAccessTime(Call call, InodeId inode, AttributeChange change) {
+        while (true) {
+            FileState state = access.lock(call, inode);
+            var earlier = change.atimeNs() == null ? null : writeBacks.accessUnderWay(state);
+            if (earlier == null) {
+                return state;
+            }
+            state.close();
+            call.beforeWait(WaitRank.OTHER_MOUNT);
+            earlier.join();
         }
     }
 
@@ -239,19 +259,20 @@ final class AttributeOperations {
                 new AttributeChange(
                         null, null, null, 0L, null, null, null, 1, call.mustKillSuidGid());
         resize(state, 0);
-        var _ = apply(call, state, change);
+        var _ = apply(call, state, change, false);
     }
 
     /** Changes the size. The caller uses the WRITE lease. */
-    private Attributes apply(Call call, FileState state, AttributeChange change) {
+    private Attributes apply(
+            Call call, FileState state, AttributeChange change, boolean checksQuota) {
         Attributes changed = tryApply(call, state, change);
         if (changed != null) {
             return changed;
         }
-        call.beforeWait();
+        call.beforeWait(WaitRank.SERVER);
         state.awaitSent();
         var _ = state.owned(); // A suspension may have broken the lease during the waits.
-        return submitOwned(call, state, change);
+        return submitOwned(call, state, change, checksQuota);
     }
 
     /** Null when the server must decide. */
@@ -261,32 +282,17 @@ final class AttributeOperations {
         if (!mayDecide || state.isSending() || hasUnsentKill(state)) {
             return null;
         }
-        long stamp = beginResize(state, change);
-        try {
+        try (InodeAccess.Section _ = size == null ? null : access.resize(state)) {
             return tryLocal(call, state, change);
-        } finally {
-            endResize(state, stamp);
         }
     }
 
     /** Waits for the server with the lock. Under WRITE the command passes all others. */
-    private Attributes submitOwned(Call call, FileState state, AttributeChange change) {
-        long stamp = beginResize(state, change);
-        try (NamespaceWriter.PendingChange _ = writer.change(List.of(state.inode))) {
-            return submit(call, state, change);
-        } finally {
-            endResize(state, stamp);
-        }
-    }
-
-    /** Returns 0 for a change that keeps the size. */
-    private static long beginResize(FileState state, AttributeChange change) {
-        return change.size() == null ? 0 : state.resizing.writeLock();
-    }
-
-    private static void endResize(FileState state, long stamp) {
-        if (stamp != 0) {
-            state.resizing.unlockWrite(stamp);
+    private Attributes submitOwned(
+            Call call, FileState state, AttributeChange change, boolean checksQuota) {
+        try (InodeAccess.Section _ = change.size() == null ? null : access.resize(state);
+                NamespaceWriter.PendingChange _ = writer.change(List.of(state.inode))) {
+            return submit(call, state, change, checksQuota);
         }
     }
 
@@ -320,19 +326,20 @@ final class AttributeOperations {
         return file != null && file.hasUnsentKill();
     }
 
-    private Attributes submit(Call call, FileState state, AttributeChange change) {
+    private Attributes submit(
+            Call call, FileState state, AttributeChange change, boolean checksQuota) {
         List<IssuedCommand> commands = new ArrayList<>(2);
         Unsent kill = hasUnsentKill(state) ? state.owned().takeKill() : Unsent.NOTHING;
         if (kill.killSuidGid()) {
             commands.add(writeBacks.command(state.inode, kill));
         }
-        commands.add(command(call, state.inode, change));
+        commands.add(command(call, state.inode, change).checkingQuota(checksQuota));
         Attributes attributes;
         int flushesBefore = data.writeBacks(state.inode);
         try {
             List<CommandOutcome> outcomes =
                     change.size() == null
-                            ? writer.submit(call.job(), commands, _ -> {})
+                            ? writer.submitOwned(call.job(), commands)
                             : writer.submitToTheEnd(call.job(), commands, Call::answerEarly);
             attributes = outcomes.getLast().orThrow().inodeOrThrow();
         } catch (FsException e) {
@@ -350,7 +357,7 @@ final class AttributeOperations {
 
     /** FS_IOC_SETFLAGS: sets all flags, such as immutable and append-only. */
     void setInodeFlags(Call call, InodeId inode, int flags) {
-        call.beforeWait();
+        call.beforeWait(WaitRank.OTHER_MOUNT);
         var set =
                 new SetAttributesCommand(
                         inode, null, null, null, null, null, null, flags, false, false, false,

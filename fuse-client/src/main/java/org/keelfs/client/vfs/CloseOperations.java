@@ -3,12 +3,14 @@ package org.keelfs.client.vfs;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.data.FileData;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
 import org.keelfs.client.inode.Handles;
 import org.keelfs.client.inode.Handles.FileHandle;
+import org.keelfs.client.inode.InodeAccess;
 import org.keelfs.client.inode.UnlinkGrace;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.model.InodeId;
@@ -18,6 +20,7 @@ final class CloseOperations {
     private final Leases leases;
     private final FileData data;
     private final FileStates states;
+    private final InodeAccess access;
     private final Handles handles;
     private final UnlinkGrace kept;
     private final FreeSpace freeSpace;
@@ -33,6 +36,7 @@ final class CloseOperations {
         this.leases = parts.leases();
         this.data = parts.data();
         this.states = parts.states();
+        this.access = parts.access();
         this.handles = handles;
         this.kept = kept;
         this.freeSpace = freeSpace;
@@ -50,7 +54,7 @@ final class CloseOperations {
         }
         writeBack.onClose(call, inode);
         FsException failure = storeIfSpaceIsShort(call, inode);
-        try (FileState state = states.locked(call, inode)) {
+        try (FileState state = access.lock(call, inode)) {
             Errno error = state.errors.after(open.errorsSeen);
             if (error != null) {
                 throw state.lostWrite(error);
@@ -70,7 +74,7 @@ final class CloseOperations {
         if (!data.isDirty(inode) || !freeSpace.isShort(call)) {
             return null;
         }
-        call.beforeWait();
+        call.beforeWait(WaitRank.SERVER);
         try {
             data.flush(inode);
             return null;
@@ -84,15 +88,15 @@ final class CloseOperations {
         if (open == null) {
             return;
         }
-        FileState free = states.tryLocked(inode);
+        FileState free = access.tryLock(inode);
         if (free == null) {
-            call.beforeWait();
+            call.beforeWait(WaitRank.FILE);
         }
         boolean unpin;
         // No program waits for this call. A failure would leave the file open for ever.
-        try (FileState state = free != null ? free : states.locked(inode)) {
+        try (FileState state = free != null ? free : access.lock(inode)) {
             if (state.handles.isPinned()) {
-                call.beforeWait();
+                call.beforeWait(WaitRank.SERVER);
             }
             var _ = handles.removeFile(handle);
             if (state.pages.mayExist()) {

@@ -9,6 +9,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.WriteBacks;
@@ -58,9 +59,9 @@ final class CloseWriteBack {
      */
     void onClose(Call call, InodeId inode) {
         if (waits) {
-            call.beforeWait();
+            call.beforeWait(WaitRank.SERVER);
             parts.data().flush(inode);
-            try (FileState state = parts.states().locked(call, inode)) {
+            try (FileState state = parts.access().lock(call, inode)) {
                 writeBacks.sendLocked(state);
             }
             parts.writer().sync();

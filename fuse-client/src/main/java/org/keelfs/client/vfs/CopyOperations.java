@@ -9,16 +9,20 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Poll;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.data.FileData;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
 import org.keelfs.client.inode.Handles;
+import org.keelfs.client.inode.InodeAccess;
+import org.keelfs.client.inode.InodeAccess.BothInodes;
+import org.keelfs.client.inode.InodeAccess.BothStates;
 import org.keelfs.client.inode.InodeReader;
+import org.keelfs.client.inode.InodeUse;
 import org.keelfs.client.inode.OwnedFile;
 import org.keelfs.client.inode.WriteBacks;
-import org.keelfs.client.lease.LeaseUse;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.client.quota.MountQuotas;
 import org.keelfs.client.quota.Reservation;
@@ -27,6 +31,7 @@ import org.keelfs.model.Attributes;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
 import org.keelfs.namespace.CloneCommand;
+import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.Modes;
 import org.keelfs.namespace.SetSharedCommand;
 
@@ -47,9 +52,6 @@ final class CopyOperations {
     /** Attempts to clone while other local programs write. Then the bytes are copied. */
     private static final int ATTEMPTS_MAX = 3;
 
-    /** Attempts to have both leases at once. Two are enough unless other mounts use both files. */
-    private static final int LEASE_ATTEMPTS_MAX = 16;
-
     /** Attempts to clone a whole file while chunks are healed, and the pause between them. */
     private static final int MOVE_ATTEMPTS_MAX = 200;
 
@@ -59,6 +61,7 @@ final class CopyOperations {
     private final MetadataCache cache;
     private final FileData data;
     private final FileStates states;
+    private final InodeAccess access;
     private final MountQuotas quotas;
     private final InodeReader reader;
     private final FileOperations files;
@@ -79,6 +82,7 @@ final class CopyOperations {
         this.cache = parts.cache();
         this.data = parts.data();
         this.states = parts.states();
+        this.access = parts.access();
         this.quotas = parts.quotas();
         this.reader = parts.reader();
         this.files = files;
@@ -88,7 +92,7 @@ final class CopyOperations {
 
     /** Returns the bytes copied: 0 at the end of the source. */
     long copyRange(Call call, Range asked) {
-        call.beforeWait();
+        call.beforeWait(WaitRank.OTHER_MOUNT);
         long room = FileSize.MAX_BYTES - asked.to;
         if (room <= 0) {
             throw new FsException(Errno.EFBIG);
@@ -112,19 +116,20 @@ final class CopyOperations {
      * steps, so no chunk of a shared device gets a writer before all are frozen.
      */
     void cloneFile(Call call, InodeId source, InodeId target) {
-        try (LeaseUse both = writingBoth(call, source, target)) {
+        try (BothInodes both = access.useBoth(call, source, target, CopyOperations::modeFor)) {
             FsException.require(both != null, Errno.EBUSY, "other hosts use it: try again later");
-            long size = reader.underLease(call, source).size();
+            long size = both.source().attributes(call).size();
             for (Frozen part : freeze(source, size)) {
                 long from = part.first * chunkBytes;
                 var range =
                         new Range(source, from, target, Handles.NONE, from, size - from)
                                 .first((long) part.count * chunkBytes);
-                try (Reservation room = quotas.grow(call, target, from + range.length)) {
+                try (Reservation room = quotas.grow(call, both.target(), from + range.length)) {
                     cloneFrozen(
                             call,
                             new WholeChunks(range, part.first, part.first, part.count),
-                            part.sectors);
+                            part.sectors,
+                            room);
                     room.use();
                 }
             }
@@ -147,9 +152,9 @@ final class CopyOperations {
     }
 
     /** The server refuses a clone while a chunk moves to another node. */
-    private void cloneFrozen(Call call, WholeChunks chunks, long sectors) {
+    private void cloneFrozen(Call call, WholeChunks chunks, long sectors, Reservation room) {
         for (int attempt = 0; attempt < MOVE_ATTEMPTS_MAX; attempt++) {
-            if (lockAndClone(call, chunks, sectors, () -> true) > 0) {
+            if (lockAndClone(call, chunks, sectors, room, () -> true) > 0) {
                 return;
             }
             Poll.pause(Duration.ofNanos(MOVE_PAUSE_NS));
@@ -161,19 +166,16 @@ final class CopyOperations {
      * See {@link SetSharedCommand}. The lease keeps new SHARED epochs away until the flag is gone.
      */
     void setShared(Call call, InodeId inode, boolean shared) {
-        try (LeaseUse _ = writing(call, inode)) {
-            Attributes now = reader.underLease(call, inode);
+        try (InodeUse use = access.use(call, inode, modeFor(inode), false)) {
+            Attributes now = use.attributes(call);
             long sectors =
                     shared
                             ? now.allocatedSectors()
                             : freeze(inode, now.size()).stream().mapToLong(Frozen::sectors).sum();
+            IssuedCommand set =
+                    writer.issue(call.caller(), new SetSharedCommand(inode, shared, sectors));
             try (NamespaceWriter.PendingChange _ = writer.change(List.of(inode))) {
-                var _ =
-                        writer.submitOne(
-                                call.job(),
-                                writer.issue(
-                                        call.caller(),
-                                        new SetSharedCommand(inode, shared, sectors)));
+                var _ = writer.submitOwned(call.job(), List.of(set)).getFirst().orThrow();
             }
         }
     }
@@ -230,7 +232,8 @@ final class CopyOperations {
 
     /** Returns 0 when the bytes must be copied instead. */
     private long clone(Call call, Range range) {
-        try (LeaseUse both = writingBoth(call, range.source, range.target)) {
+        try (BothInodes both =
+                access.useBoth(call, range.source, range.target, CopyOperations::modeFor)) {
             if (both == null) {
                 return 0;
             }
@@ -244,8 +247,8 @@ final class CopyOperations {
                     return 0;
                 }
                 try (Reservation room =
-                        quotas.grow(call, range.target, range.to + chunks.range.length)) {
-                    long cloned = clone(call, chunks);
+                        quotas.grow(call, both.target(), range.to + chunks.range.length)) {
+                    long cloned = clone(call, chunks, room);
                     if (cloned > 0) {
                         room.use();
                         return cloned;
@@ -262,31 +265,6 @@ final class CopyOperations {
      */
     private static LeaseMode modeFor(InodeId inode) {
         return inode.isInSnapshot() ? LeaseMode.READ : LeaseMode.WRITE;
-    }
-
-    private LeaseUse writing(Call call, InodeId inode) {
-        return reader.use(call, inode, modeFor(inode), false);
-    }
-
-    /**
-     * Uses two leases, but never one while it waits for the other. That request could queue behind
-     * a rename of another mount, which waits for the first lease. Null: other mounts took one of
-     * the leases each time.
-     */
-    private @Nullable LeaseUse writingBoth(Call call, InodeId source, InodeId target) {
-        for (int attempt = 0; attempt < LEASE_ATTEMPTS_MAX; attempt++) {
-            InodeId awaited = attempt % 2 == 0 ? source : target;
-            InodeId other = attempt % 2 == 0 ? target : source;
-            LeaseUse first = writing(call, awaited);
-            if (reader.tryUse(other, modeFor(other)) instanceof LeaseUse second) {
-                return () -> {
-                    second.close();
-                    first.close();
-                };
-            }
-            first.close();
-        }
-        return null;
     }
 
     /** Whole chunks, and the source's last part if it becomes the target's end. Null for none. */
@@ -322,13 +300,14 @@ final class CopyOperations {
     }
 
     /** Returns 0 when a program wrote meanwhile. */
-    private long clone(Call call, WholeChunks chunks) {
+    private long clone(Call call, WholeChunks chunks, Reservation room) {
         Range range = chunks.range;
         long sectors = data.freeze(range.source, chunks.source, chunks.source + chunks.count);
         return lockAndClone(
                 call,
                 chunks,
                 sectors,
+                room,
                 () ->
                         !data.isDirty(range.source)
                                 && !data.isDirty(range.target)
@@ -341,27 +320,20 @@ final class CopyOperations {
      * @param mayClone asked with both files locked, when no local program can write them
      */
     private long lockAndClone(
-            Call call, WholeChunks chunks, long sectors, BooleanSupplier mayClone) {
-        Range range = chunks.range;
-        // In any other order, two copies between the same files could wait for each other.
-        boolean sourceFirst = range.source.value() < range.target.value();
-        try (FileState first = lockedAndSent(call, sourceFirst ? range.source : range.target);
-                FileState second = lockedAndSent(call, sourceFirst ? range.target : range.source)) {
-            FileState from = sourceFirst ? first : second;
-            FileState to = sourceFirst ? second : first;
-            return mayClone.getAsBoolean() ? cloneLocked(call, chunks, sectors, from, to) : 0;
+            Call call,
+            WholeChunks chunks,
+            long sectors,
+            Reservation room,
+            BooleanSupplier mayClone) {
+        try (BothStates both = access.lockBoth(call, chunks.range.source, chunks.range.target)) {
+            return mayClone.getAsBoolean() ? cloneLocked(call, chunks, sectors, room, both) : 0;
         }
     }
 
-    /** No write-back of the file is under way, and none can begin until the state is closed. */
-    private FileState lockedAndSent(Call call, InodeId inode) {
-        FileState state = states.locked(call, inode);
-        state.awaitSent();
-        return state;
-    }
-
     private long cloneLocked(
-            Call call, WholeChunks chunks, long sectors, FileState from, FileState to) {
+            Call call, WholeChunks chunks, long sectors, Reservation room, BothStates both) {
+        FileState from = both.source();
+        FileState to = both.target();
         files.beforeWrite(call, to, chunks.range.targetHandle);
         OwnedFile target = to.owned();
         long end = chunks.range.to + chunks.range.length;
@@ -388,14 +360,12 @@ final class CopyOperations {
                         end,
                         sectors - before,
                         call.mustKillSuidGid());
+        IssuedCommand issued = writer.issue(call.caller(), clone).checkingQuota(room.needsServer());
         try (NamespaceWriter.PendingChange _ = writer.change(List.of(from.inode, to.inode))) {
             Attributes attributes;
             try {
                 attributes =
-                        writer.submitToTheEnd(
-                                        call.job(),
-                                        List.of(writer.issue(call.caller(), clone)),
-                                        Call::answerEarly)
+                        writer.submitToTheEnd(call.job(), List.of(issued), Call::answerEarly)
                                 .getFirst()
                                 .orThrow()
                                 .inodeOrThrow();

@@ -7,6 +7,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.api.WouldBlock;
@@ -17,13 +18,13 @@ import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
 import org.keelfs.client.inode.Handles;
 import org.keelfs.client.inode.Handles.FileHandle;
+import org.keelfs.client.inode.InodeAccess;
 import org.keelfs.client.inode.InodeFlags;
-import org.keelfs.client.inode.InodeReader;
+import org.keelfs.client.inode.InodeUse;
 import org.keelfs.client.inode.OwnedFile;
 import org.keelfs.client.inode.WriteBacks;
 import org.keelfs.client.kernel.KernelPages;
 import org.keelfs.client.lease.KernelCache;
-import org.keelfs.client.lease.LeaseUse;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.client.quota.MountQuotas;
@@ -43,11 +44,12 @@ final class FileOperations {
     private final MetadataCache cache;
     private final FileData data;
     private final FileStates states;
+    private final InodeAccess access;
     private final MountQuotas quotas;
     private final Clock clock;
     private final Handles handles;
     private final KernelCache kernel;
-    private final InodeReader reader;
+
     private final WriteBacks writeBacks;
     private final LockOperations locks;
     private final FreeSpace freeSpace;
@@ -67,15 +69,16 @@ final class FileOperations {
         this.cache = parts.cache();
         this.data = parts.data();
         this.states = parts.states();
+        this.access = parts.access();
         this.quotas = parts.quotas();
         this.clock = clock;
         this.handles = handles;
         this.kernel = kernel;
-        this.reader = parts.reader();
+
         this.writeBacks = writeBacks;
         this.locks = locks;
         this.freeSpace = freeSpace;
-        this.xattrs = new XattrOperations(writer, cache, reader, quotas);
+        this.xattrs = new XattrOperations(writer, cache, parts.reader(), quotas);
     }
 
     /** The kernel reads or writes a page. Without a cached handle the file must be mapped. */
@@ -116,15 +119,15 @@ final class FileOperations {
             notePage(inode);
         }
         for (int start = target.position(); ; target.position(start)) {
-            try (LeaseUse _ = reader.use(call, inode, LeaseMode.READ, true)) {
+            try (InodeUse use = access.use(call, inode, LeaseMode.READ, true)) {
                 locks.check(handle);
                 // A read that has waited through a suspension begins again, with the present size.
                 BooleanSupplier broken = call.mayBlock() ? leases.watchBreak(inode) : () -> false;
                 try {
                     int count =
                             intoPageCache
-                                    ? fillPages(call, inode, offset, target)
-                                    : readUnderLease(call, inode, offset, target);
+                                    ? fillPages(call, use, offset, target)
+                                    : readUnderLease(call, use, offset, target);
                     if (!broken.getAsBoolean()) {
                         return count;
                     }
@@ -146,41 +149,35 @@ final class FileOperations {
         writers.beforeWrite(call, state);
     }
 
-    private int fillPages(Call call, InodeId inode, long offset, ByteBuffer target) {
-        FileState state = states.ifPresent(inode);
-        if (state == null) {
-            return readUnderLease(call, inode, offset, target);
-        }
-        long stamp = state.pages.beginFill(call);
-        try {
-            return readUnderLease(call, inode, offset, target);
-        } finally {
-            state.pages.endFill(stamp);
+    private int fillPages(Call call, InodeUse use, long offset, ByteBuffer target) {
+        FileState state = states.ifPresent(use.inode());
+        try (InodeAccess.Section _ = state == null ? null : access.fillPages(call, state)) {
+            return readUnderLease(call, use, offset, target);
         }
     }
 
-    private int readUnderLease(Call call, InodeId inode, long offset, ByteBuffer target) {
+    private int readUnderLease(Call call, InodeUse use, long offset, ByteBuffer target) {
         int start = target.position();
-        FileState state = states.ifPresent(inode);
+        FileState state = states.ifPresent(use.inode());
         if (state == null) {
-            return readUpToSize(call, inode, offset, target);
+            return readUpToSize(call, use, offset, target);
         }
         for (; ; target.position(start)) {
-            long stamp = state.resizing.tryOptimisticRead();
+            long stamp = state.sizeStamp();
             if (stamp == 0) {
                 // The truncation keeps the state locked until its end.
-                states.locked(call, inode).close();
+                access.lock(call, use.inode()).close();
                 continue;
             }
-            int count = readUpToSize(call, inode, offset, target);
-            if (state.resizing.validate(stamp)) {
+            int count = readUpToSize(call, use, offset, target);
+            if (state.isUnresizedSince(stamp)) {
                 return count;
             }
         }
     }
 
-    private int readUpToSize(Call call, InodeId inode, long offset, ByteBuffer target) {
-        long size = reader.underLease(call, inode).size();
+    private int readUpToSize(Call call, InodeUse use, long offset, ByteBuffer target) {
+        long size = use.attributes(call).size();
         if (offset >= size) {
             return 0;
         }
@@ -188,7 +185,7 @@ final class FileOperations {
         int limit = target.limit();
         target.limit(target.position() + count);
         try {
-            if (!data.read(inode, offset, target, call.mayBlock())) {
+            if (!data.read(use.inode(), offset, target, call.mayBlock())) {
                 throw new WouldBlock();
             }
         } finally {
@@ -220,7 +217,7 @@ final class FileOperations {
     long write(Call call, Write write) {
         boolean sync = (write.flags & (OpenFlags.SYNC | OpenFlags.DATA_SYNC)) != 0;
         if (sync) {
-            call.beforeWait();
+            call.beforeWait(WaitRank.SERVER);
         }
         if (write.fromPageCache) {
             notePage(write.inode);
@@ -243,9 +240,9 @@ final class FileOperations {
      * capabilities right.
      */
     private long writeCached(Call call, Write write) {
-        try (LeaseUse _ = useLease(call, write);
-                Reservation quota = reserveQuota(call, write)) {
-            long at = writeUnderLease(call, write);
+        try (InodeUse use = useLease(call, write);
+                Reservation quota = reserveQuota(call, use, write)) {
+            long at = writeUnderLease(call, write, quota);
             quota.use();
             return at;
         }
@@ -262,13 +259,14 @@ final class FileOperations {
             // Not under the lease: a page that is being filled may wait for another lease.
             long fills = dropPages(call, state, write);
             boolean isStarved = System.nanoTime() - beganNs > KernelPages.ROUNDS_NS;
-            try (LeaseUse _ = useLease(call, write);
-                    Reservation quota = reserveQuota(call, write)) {
+            try (InodeUse use = useLease(call, write);
+                    Reservation quota = reserveQuota(call, use, write)) {
                 mayHaveCapabilities =
                         mayHaveCapabilities && xattrs.mayHaveCapabilities(write.inode);
                 if (!mayHaveCapabilities) {
                     OptionalLong at =
-                            writeUnlessFilled(call, state, write, isStarved ? ANY_FILLS : fills);
+                            writeUnlessFilled(
+                                    call, state, write, quota, isStarved ? ANY_FILLS : fills);
                     if (at.isPresent()) {
                         quota.use();
                         return at.getAsLong();
@@ -286,9 +284,9 @@ final class FileOperations {
      * Writes are served during a recall too. A buffered write keeps a partly filled page locked
      * until its answer, and the invalidation of the recall waits for this page.
      */
-    private LeaseUse useLease(Call call, Write write) {
+    private InodeUse useLease(Call call, Write write) {
         try {
-            return reader.use(call, write.inode, LeaseMode.WRITE, true);
+            return access.use(call, write.inode, LeaseMode.WRITE, true);
         } catch (FsException e) {
             call.job().requireRunning(); // A conflict may have cancelled the creation of the file.
             throw e;
@@ -296,10 +294,10 @@ final class FileOperations {
     }
 
     /** A mapped page never extends its file, so it needs no quota. */
-    private Reservation reserveQuota(Call call, Write write) {
+    private Reservation reserveQuota(Call call, InodeUse use, Write write) {
         return write.fromPageCache
                 ? Reservation.none()
-                : quotas.write(call, write.inode, write.offset, write.append(), write.source);
+                : quotas.write(call, use, write.offset, write.append(), write.source);
     }
 
     /** State of the file when this handle writes past the kernel's pages, else null. */
@@ -313,7 +311,7 @@ final class FileOperations {
         long fills = state.pages.fills();
         boolean append = write.append();
         if (state.pages.mayExist() && !(append && state.pages.areDroppedByAppend())) {
-            call.beforeWait();
+            call.beforeWait(WaitRank.OTHER_MOUNT);
             OwnedFile file = append ? state.ownedOrNull() : null;
             long from = file == null ? write.offset() : Math.min(write.offset(), file.size());
             kernel.invalidateData(state.inode, from, append ? 0 : write.source().remaining());
@@ -322,26 +320,23 @@ final class FileOperations {
     }
 
     /** Returns the offset, or nothing when a page was filled after the kernel dropped its pages. */
-    private OptionalLong writeUnlessFilled(Call call, FileState state, Write write, long fills) {
-        long stamp = state.pages.beginWrite(call, fills);
-        if (stamp == 0) {
-            return OptionalLong.empty();
-        }
-        try {
-            return OptionalLong.of(writeUnderLease(call, write));
-        } finally {
-            state.pages.endWrite(stamp);
+    private OptionalLong writeUnlessFilled(
+            Call call, FileState state, Write write, Reservation quota, long fills) {
+        try (InodeAccess.Section unfilled = access.writePastPages(call, state, fills)) {
+            return unfilled == null
+                    ? OptionalLong.empty()
+                    : OptionalLong.of(writeUnderLease(call, write, quota));
         }
     }
 
-    private long writeUnderLease(Call call, Write write) {
+    private long writeUnderLease(Call call, Write write, Reservation quota) {
         InodeId inode = write.inode;
         long handle = write.handle;
         CachedInode known = cache.inode(inode);
         if (known != null && !write.fromPageCache()) {
             InodeFlags.requireMayWrite(known.attributes());
         }
-        try (FileState state = states.locked(call, inode)) {
+        try (FileState state = access.lock(call, inode)) {
             // A locked state takes no new grant, so a lost session fails the write.
             if (write.fromPageCache() && (state.pages.stale.get() > 0 || call.job().isStopped())) {
                 state.errors.add(Errno.EIO);
@@ -351,7 +346,7 @@ final class FileOperations {
             long at = write.append() ? state.owned().size() : write.offset();
             if (at != write.offset() && state.pages.mayExist()) {
                 // The answer must wait until the kernel has dropped its old size.
-                call.beforeWait();
+                call.requireMayBlock();
             }
             ByteBuffer source = write.source();
             if (write.fromPageCache()) {
@@ -369,6 +364,7 @@ final class FileOperations {
                 if (!write.fromPageCache()) {
                     requireChunks(call, state, at, source.remaining());
                 }
+                extendIfLarge(call, state, at, quota);
                 writeLocked(call, state, at, source, write.killSuidGid());
                 state.writeRefused = false;
             } catch (FsException e) {
@@ -376,6 +372,14 @@ final class FileOperations {
                 throw e;
             }
             return at;
+        }
+    }
+
+    /** Lets the server extend a locked file to this size, if the growth needs its check. */
+    void extendIfLarge(Call call, FileState state, long size, Reservation quota) {
+        if (quota.needsServer() && size > state.owned().size()) {
+            writeBacks.extend(call, state, size, clock.wallNs());
+            quota.use();
         }
     }
 
@@ -394,7 +398,7 @@ final class FileOperations {
             return;
         }
         if (data.failure(state.inode) == Errno.ENOSPC) {
-            call.beforeWait();
+            call.beforeWait(WaitRank.SERVER);
             data.flush(state.inode);
         } else if (freeSpace.isGone(call)) {
             throw new FsException(Errno.ENOSPC, "the storage nodes are full");
@@ -434,7 +438,7 @@ final class FileOperations {
 
         long end = at + source.remaining();
         if (end > size && file.trimBound() > size) {
-            call.beforeWait();
+            call.beforeWait(WaitRank.SERVER);
             trimBehind(state.inode, file);
         }
         try {
@@ -463,14 +467,14 @@ final class FileOperations {
     // ---- durability ----
 
     void fsync(Call call, InodeId inode, long handle, boolean dataOnly) {
-        call.beforeWait();
+        call.beforeWait(WaitRank.SERVER);
         FsException failure = null;
         try {
             data.flush(inode);
         } catch (FsException e) {
             failure = e;
         }
-        try (FileState state = states.locked(call, inode)) {
+        try (FileState state = access.lock(call, inode)) {
             FileHandle open = handles.file(handle);
             if (failure != null
                     && failure.errno() == Errno.ENOSPC

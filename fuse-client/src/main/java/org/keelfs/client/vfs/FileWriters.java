@@ -10,6 +10,7 @@ import org.keelfs.client.api.Job;
 import org.keelfs.client.data.FileData;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
+import org.keelfs.client.inode.InodeAccess;
 import org.keelfs.client.inode.OwnedFile;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.model.InodeId;
@@ -36,14 +37,16 @@ final class FileWriters {
 
     private final FileData data;
     private final FileStates states;
+    private final InodeAccess access;
     private final NamespaceWriter writer;
 
     /** The lists are not changed after they are put here. The latest writer comes last. */
     private final Map<InodeId, List<Writes>> byFile = new ConcurrentHashMap<>();
 
-    FileWriters(FileData data, FileStates states, NamespaceWriter writer) {
+    FileWriters(FileData data, FileStates states, InodeAccess access, NamespaceWriter writer) {
         this.data = data;
         this.states = states;
+        this.access = access;
         this.writer = writer;
     }
 
@@ -104,7 +107,7 @@ final class FileWriters {
     /** Forgets the files that are saved. Called about every second. Never waits. */
     void sweep() {
         for (InodeId inode : byFile.keySet()) {
-            try (FileState state = data.isDirty(inode) ? null : states.tryLocked(inode)) {
+            try (FileState state = data.isDirty(inode) ? null : access.tryLock(inode)) {
                 if (state != null && isSaved(state)) {
                     byFile.remove(inode);
                 }

@@ -8,6 +8,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.data.FileData;
 import org.keelfs.wire.proto.MetadataProto.StatfsReply;
@@ -52,14 +53,14 @@ final class FreeSpace {
         if (bytes(call, recent(VALID_NS)) > 0) {
             return false;
         }
-        call.beforeWait();
+        call.beforeWait(WaitRank.SERVER);
         return bytes(call, recent(0)) == 0;
     }
 
     private long bytes(Call call, Question question) {
         long leftNs = question.waitsUntilNs - System.nanoTime();
         if (!question.answered.isDone() && leftNs > 0) {
-            call.beforeWait();
+            call.beforeWait(WaitRank.SERVER);
             try {
                 var _ = question.answered.get(leftNs, TimeUnit.NANOSECONDS);
             } catch (InterruptedException e) {

@@ -2,6 +2,7 @@ package org.keelfs.client.vfs;
 
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileLock;
 import org.keelfs.client.lock.FileLocks;
@@ -48,7 +49,7 @@ final class LockOperations {
         LockWant want = want(call, inode, handle, owner, lock, waits);
         if (lock.type() == FileLock.Type.UNLOCK) {
             if (!locks.tryUnlock(want)) {
-                call.beforeWait();
+                call.beforeWait(WaitRank.OTHER_MOUNT);
                 locks.unlock(want);
             }
             return;
@@ -61,7 +62,7 @@ final class LockOperations {
 
     /** The server has no locks for a file that it does not know yet. */
     private void beforeAsking(Call call, InodeId inode) {
-        call.beforeWait();
+        call.beforeWait(WaitRank.OTHER_MOUNT);
         names.awaitDecided(inode);
     }
 
@@ -87,7 +88,7 @@ final class LockOperations {
     /** close(2) by a process ends its fcntl locks on the file, also those of other handles. */
     void close(Call call, InodeId inode, long owner) {
         if (!locks.tryClose(inode, owner)) {
-            call.beforeWait();
+            call.beforeWait(WaitRank.OTHER_MOUNT);
             try {
                 locks.finishClose(inode);
             } catch (FsException e) {

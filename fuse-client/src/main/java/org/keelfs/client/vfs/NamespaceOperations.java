@@ -6,6 +6,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.Created;
 import org.keelfs.client.api.Entry;
@@ -19,11 +20,12 @@ import org.keelfs.client.directory.DirectoryDelegation;
 import org.keelfs.client.directory.DirectoryPrefetcher;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
+import org.keelfs.client.inode.InodeAccess;
 import org.keelfs.client.inode.InodeReader;
+import org.keelfs.client.inode.InodeUse;
 import org.keelfs.client.kernel.KernelNames;
 import org.keelfs.client.kernel.MovedFiles;
 import org.keelfs.client.lease.AwaitedUse;
-import org.keelfs.client.lease.LeaseUse;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.meta.NamespaceClient;
 import org.keelfs.client.namespace.NamespaceWriter;
@@ -58,6 +60,7 @@ final class NamespaceOperations {
     private final NamespaceWriter writer;
     private final MetadataCache cache;
     private final FileStates states;
+    private final InodeAccess access;
     private final MountQuotas quotas;
     private final NamespaceClient namespace;
     private final KernelNames kernelNames;
@@ -79,6 +82,7 @@ final class NamespaceOperations {
         this.writer = parts.writer();
         this.cache = parts.cache();
         this.states = parts.states();
+        this.access = parts.access();
         this.quotas = parts.quotas();
         this.namespace = namespace;
         this.kernelNames = kernelNames;
@@ -139,7 +143,7 @@ final class NamespaceOperations {
             ahead.beforeAttributes(call, child.inode());
             return reader.attributes(call, child.inode());
         }
-        call.beforeWait();
+        call.beforeWait(WaitRank.OTHER_MOUNT);
         long disowned = states.disowned();
         Attributes found = ask(parent, name);
         Attributes seen = reader.overlay(found);
@@ -214,7 +218,7 @@ final class NamespaceOperations {
         if (known != null) {
             return known;
         }
-        call.beforeWait();
+        call.beforeWait(WaitRank.OTHER_MOUNT);
         LookupReply reply = namespace.lookup(directory, DOT_DOT, false, _ -> {});
         if (reply.getErrno() != 0) {
             throw new FsException(Errno.of(reply.getErrno()));
@@ -283,7 +287,7 @@ final class NamespaceOperations {
         if (local != null) {
             return own(local.inodeOrThrow());
         }
-        call.beforeWait();
+        call.beforeWait(WaitRank.OTHER_MOUNT);
         Map<Name, byte[]> xattrs = xattrsOfNew(parent);
         try (DirectoryChange change = beginChange(parent)) {
             CommandOutcome done =
@@ -303,7 +307,7 @@ final class NamespaceOperations {
     /** No other mount knows the new inode, so this one has all of its state. */
     private Attributes own(Attributes made) {
         if (made.isRegular()) {
-            try (FileState state = states.locked(made.inode())) {
+            try (FileState state = access.lock(made.inode())) {
                 state.ownMade(made);
             }
         }
@@ -377,11 +381,11 @@ final class NamespaceOperations {
      * get ESTALE and create it again.
      */
     private Opened openNew(Call call, InodeId inode, int flags, AwaitedUse awaited) {
-        try (LeaseUse use = awaited.take()) {
+        try (InodeUse use = access.take(inode, awaited)) {
             if (use == null) {
                 return files.open(call, inode, flags);
             }
-            try (FileState state = states.locked(inode)) {
+            try (FileState state = access.lock(inode)) {
                 return files.addHandle(call, state, flags, false);
             }
         }
@@ -415,8 +419,8 @@ final class NamespaceOperations {
 
     /** Whether the caller may open the file. The kernel does not check this after CREATE. */
     private boolean mayOpen(Call call, Attributes found, int flags) {
-        int access = flags & OpenFlags.ACCESS_MASK;
-        int mask = access == OpenFlags.READ_ONLY ? 4 : access == OpenFlags.WRITE_ONLY ? 2 : 6;
+        int mode = flags & OpenFlags.ACCESS_MASK;
+        int mask = mode == OpenFlags.READ_ONLY ? 4 : mode == OpenFlags.WRITE_ONLY ? 2 : 6;
         boolean truncates = (flags & OpenFlags.TRUNCATE) != 0;
         mask = truncates ? mask | 2 : mask;
         Caller caller = call.caller();
@@ -435,7 +439,7 @@ final class NamespaceOperations {
      * without limit. Its pin ends with its session.
      */
     Created createUnnamed(Call call, InodeId parent, int mode, int flags) {
-        call.beforeWait();
+        call.beforeWait(WaitRank.OTHER_MOUNT);
         int fileMode = FileType.REGULAR.modeBits() | (mode & 0xFFF);
         var create =
                 new CreateCommand(
@@ -459,7 +463,7 @@ final class NamespaceOperations {
                             : writer.submit(call.job(), commands, learn);
             Attributes attributes = outcomes.getFirst().orThrow().inodeOrThrow();
             room.use();
-            try (FileState state = states.locked(attributes.inode())) {
+            try (FileState state = access.lock(attributes.inode())) {
                 state.handles.pinned(true);
                 return new Created(
                         new Entry(attributes, 0, 0), files.addHandle(call, state, flags, false));
@@ -487,7 +491,7 @@ final class NamespaceOperations {
         if (local != null) {
             return entry(parent, name, reader.overlay(local.inodeOrThrow()));
         }
-        call.beforeWait();
+        call.beforeWait(WaitRank.OTHER_MOUNT);
         try (DirectoryChange change = beginChange(parent, inode)) {
             CommandOutcome done = change.submit(call.job(), List.of(command));
             Attributes attributes = done.inodeOrThrow();

@@ -2,6 +2,7 @@ package org.keelfs.client.vfs;
 
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.api.Opened;
@@ -12,15 +13,15 @@ import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
 import org.keelfs.client.inode.Handles;
 import org.keelfs.client.inode.Handles.FileHandle;
+import org.keelfs.client.inode.InodeAccess;
 import org.keelfs.client.inode.InodeFlags;
-import org.keelfs.client.inode.InodeReader;
+import org.keelfs.client.inode.InodeUse;
 import org.keelfs.client.inode.OpenHandles;
 import org.keelfs.client.inode.OwnedFile;
 import org.keelfs.client.inode.Pins;
 import org.keelfs.client.inode.UnlinkGrace;
 import org.keelfs.client.kernel.LatestLookups;
 import org.keelfs.client.lease.KernelCache;
-import org.keelfs.client.lease.LeaseUse;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.Attributes;
@@ -32,8 +33,9 @@ final class OpenOperations {
 
     private final MetadataCache cache;
     private final FileStates states;
+    private final InodeAccess access;
     private final Handles handles;
-    private final InodeReader reader;
+
     private final AttributeOperations attributeOperations;
     private final AccessTimes accessTimes;
     private final Pins pins;
@@ -56,8 +58,9 @@ final class OpenOperations {
 
         this.cache = parts.cache();
         this.states = parts.states();
+        this.access = parts.access();
         this.handles = handles;
-        this.reader = parts.reader();
+
         this.attributeOperations = attributeOperations;
         this.accessTimes = accessTimes;
         this.pins = parts.pins();
@@ -86,7 +89,7 @@ final class OpenOperations {
         boolean truncates = (flags & OpenFlags.TRUNCATE) != 0;
         boolean writes = OpenFlags.writes(flags) || truncates;
         if (truncates) {
-            call.beforeWait();
+            call.beforeWait(WaitRank.OTHER_MOUNT);
         }
         if (writes) {
             ahead.beforeChange(call, inode);
@@ -97,16 +100,16 @@ final class OpenOperations {
             attributeOperations.truncateBarrier.expect(call, inode);
         }
         LeaseMode mode = writes ? LeaseMode.WRITE : LeaseMode.READ;
-        try (LeaseUse _ = reader.use(call, inode, mode, false)) {
+        try (InodeUse use = access.use(call, inode, mode, false)) {
             while (true) {
                 boolean known = cache.inode(inode) != null;
-                Attributes attributes = reader.underLease(call, inode);
+                Attributes attributes = use.attributes(call);
                 if (attributes.isDirectory()) {
                     throw new FsException(Errno.EISDIR);
                 }
                 InodeFlags.requireMayOpen(attributes, flags);
                 OpenHandles unpinning;
-                try (FileState state = states.locked(call, inode)) {
+                try (FileState state = access.lock(call, inode)) {
                     if (known && cache.inode(inode) == null) {
                         // The inode was removed before the state was locked.
                         continue;
@@ -116,7 +119,7 @@ final class OpenOperations {
                     }
                     unpinning = state.handles;
                 }
-                call.beforeWait();
+                call.beforeWait(WaitRank.FILE);
                 unpinning.awaitUnpinned();
             }
         }
@@ -129,7 +132,7 @@ final class OpenOperations {
         }
         boolean unnamed = attributes.linkCount() == 0 && !state.handles.isPinned();
         if (unnamed) {
-            call.beforeWait();
+            call.beforeWait(WaitRank.SERVER);
         }
         latestLookups.onOpen(call, state.inode, unnamed);
         if (unnamed) {

@@ -4,8 +4,8 @@ import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.inode.FileState;
+import org.keelfs.client.inode.InodeUse;
 import org.keelfs.client.inode.WriteBacks;
-import org.keelfs.client.lease.LeaseUse;
 import org.keelfs.client.pack.PackedFiles;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
@@ -16,7 +16,7 @@ record PackOperations(VfsParts parts, WriteBacks writeBacks, UnaryOperator<Inode
     @Override
     public <T> T underLease(Call call, InodeId inode, Function<InodeId, T> query) {
         InodeId id = in.apply(inode);
-        try (LeaseUse _ = parts.reader().use(call, id, LeaseMode.READ, false)) {
+        try (InodeUse _ = parts.access().use(call, id, LeaseMode.READ, false)) {
             return query.apply(id);
         }
     }
@@ -24,8 +24,8 @@ record PackOperations(VfsParts parts, WriteBacks writeBacks, UnaryOperator<Inode
     @Override
     public void onInserted(Call call, InodeId inode, long index, int sectors) {
         InodeId id = in.apply(inode);
-        try (LeaseUse _ = parts.reader().use(call, id, LeaseMode.WRITE, false);
-                FileState state = parts.states().locked(call, id)) {
+        try (InodeUse _ = parts.access().use(call, id, LeaseMode.WRITE, false);
+                FileState state = parts.access().lock(call, id)) {
             var _ = state.owned();
             parts.data().replaced(id, index, index + 1);
             state.addAllocated(sectors);

@@ -12,6 +12,7 @@ import org.keelfs.client.data.FileData;
 import org.keelfs.client.directory.DirectoryDelegation;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
+import org.keelfs.client.inode.InodeAccess;
 import org.keelfs.client.inode.OpenFilePins;
 import org.keelfs.client.inode.OwnedFile;
 import org.keelfs.client.inode.WriteBacks;
@@ -43,6 +44,7 @@ final class Recalls implements RecallTarget {
     private final MetadataCache cache;
     private final FileData data;
     private final FileStates states;
+    private final InodeAccess access;
     private final KernelNames kernelNames;
     private final WriteBacks writeBacks;
     private final DirectoryDelegation delegation;
@@ -52,19 +54,17 @@ final class Recalls implements RecallTarget {
     final Conflicts conflicts = new Conflicts();
 
     Recalls(
-            NamespaceWriter writer,
-            MetadataCache cache,
-            FileData data,
-            FileStates states,
+            VfsParts parts,
             KernelNames kernelNames,
             WriteBacks writeBacks,
             DirectoryDelegation delegation,
             OpenFilePins openPins) {
-        this.writer = writer;
+        this.writer = parts.writer();
         this.openPins = openPins;
-        this.cache = cache;
-        this.data = data;
-        this.states = states;
+        this.cache = parts.cache();
+        this.data = parts.data();
+        this.states = parts.states();
+        this.access = parts.access();
         this.kernelNames = kernelNames;
         this.delegation = delegation;
         this.writeBacks = writeBacks;
@@ -158,7 +158,7 @@ final class Recalls implements RecallTarget {
             state.dropAccess();
             return false;
         }
-        try (FileState locked = states.locked(inode)) {
+        try (FileState locked = access.lock(inode)) {
             OwnedFile file = locked.ownedOrNull();
             states.disown(locked);
             return file != null && file.trimBound() == 0;
@@ -208,7 +208,7 @@ final class Recalls implements RecallTarget {
             }
             well = false;
         }
-        try (FileState state = states.locked(inode)) {
+        try (FileState state = access.lock(inode)) {
             writeBacks.sendLocked(state);
         } catch (FsException e) {
             if (!isRefusal(e)) {
@@ -216,7 +216,7 @@ final class Recalls implements RecallTarget {
             }
             reportLoss(inode, e.errno(), "its size is lost with the lease: " + e.getMessage());
         }
-        writeBacks.sendAccess(inode);
+        writeBacks.sendAccess(List.of(inode));
         return well;
     }
 
@@ -225,7 +225,7 @@ final class Recalls implements RecallTarget {
      * that fills the nodes. Other bytes wait for space.
      */
     private boolean tryDrop(InodeId inode, FsException refusal) {
-        try (FileState state = states.locked(inode)) {
+        try (FileState state = access.lock(inode)) {
             if (!state.writeRefused && refusal.errno() != Errno.ESTALE) {
                 return false;
             }

@@ -3,18 +3,19 @@ package org.keelfs.client.vfs;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileSystemStatistics;
 import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.data.FileData;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
+import org.keelfs.client.inode.InodeAccess;
 import org.keelfs.client.inode.InodeFlags;
-import org.keelfs.client.inode.InodeReader;
+import org.keelfs.client.inode.InodeUse;
 import org.keelfs.client.inode.OwnedFile;
 import org.keelfs.client.inode.WriteBacks;
 import org.keelfs.client.lease.KernelCache;
-import org.keelfs.client.lease.LeaseUse;
 import org.keelfs.client.meta.NamespaceClient;
 import org.keelfs.client.quota.MountQuotas;
 import org.keelfs.client.quota.Reservation;
@@ -36,11 +37,12 @@ final class SpaceOperations {
 
     private final FileData data;
     private final FileStates states;
+    private final InodeAccess access;
     private final MountQuotas quotas;
     private final Clock clock;
     private final NamespaceClient namespace;
     private final KernelCache kernel;
-    private final InodeReader reader;
+
     private final FileOperations files;
     private final WriteBacks writeBacks;
     private volatile long statfsAtNs;
@@ -55,18 +57,19 @@ final class SpaceOperations {
             WriteBacks writeBacks) {
         this.data = parts.data();
         this.states = parts.states();
+        this.access = parts.access();
         this.quotas = parts.quotas();
         this.clock = clock;
         this.namespace = namespace;
         this.kernel = kernel;
-        this.reader = parts.reader();
+
         this.files = files;
         this.writeBacks = writeBacks;
     }
 
     FileSystemStatistics statfs(Call call) {
         if (statfsAtNs == 0 || System.nanoTime() - statfsAtNs > STATFS_VALID_NS) {
-            call.beforeWait();
+            call.beforeWait(WaitRank.SERVER);
             statfs = namespace.statfs();
             statfsAtNs = System.nanoTime();
         }
@@ -80,18 +83,26 @@ final class SpaceOperations {
     }
 
     void fallocate(Call call, InodeId inode, long handle, int mode, long offset, long length) {
-        call.beforeWait();
+        call.beforeWait(WaitRank.OTHER_MOUNT);
         checkFallocate(mode, offset, length);
         boolean keepSize = (mode & OpenFlags.FALLOC_KEEP_SIZE) != 0;
         boolean zeroes = (mode & (OpenFlags.FALLOC_PUNCH_HOLE | OpenFlags.FALLOC_ZERO_RANGE)) != 0;
-        try (LeaseUse _ = reader.use(inode, LeaseMode.WRITE, () -> false)) {
-            InodeFlags.requireMayAllocate(reader.underLease(call, inode), mode);
-            try (Reservation room = quotas.grow(call, inode, keepSize ? 0 : offset + length);
-                    FileState state = states.locked(call, inode)) {
+        try (InodeUse use = access.use(call, inode, LeaseMode.WRITE, false)) {
+            InodeFlags.requireMayAllocate(use.attributes(call), mode);
+            try (Reservation room = quotas.grow(call, use, keepSize ? 0 : offset + length);
+                    FileState state = access.lock(call, inode)) {
                 files.beforeWrite(call, state, handle);
                 OwnedFile file = state.owned();
                 long end = offset + length;
-                fallocateLocked(inode, file, zeroes, keepSize, offset, end);
+                long oldSize = file.size();
+                requireSpace(oldSize, zeroes, keepSize, offset, end);
+                files.extendIfLarge(call, state, keepSize ? 0 : end, room);
+                if (zeroes && offset < oldSize) {
+                    data.punch(inode, offset, Math.min(end, oldSize));
+                }
+                if (!keepSize && end > file.size() && file.trimBound() > file.size()) {
+                    files.trimBehind(inode, file);
+                }
                 files.checkStillOwned(state, file);
                 file.onWrite(keepSize ? 0 : end, clock.wallNs(), call.mustKillSuidGid());
                 room.use();
@@ -122,21 +133,8 @@ final class SpaceOperations {
         }
     }
 
-    private void fallocateLocked(
-            InodeId inode,
-            OwnedFile file,
-            boolean zeroes,
-            boolean keepSize,
-            long offset,
-            long end) {
-        long size = file.size();
-        if (zeroes && offset < size) {
-            data.punch(inode, offset, Math.min(end, size));
-        }
+    private void requireSpace(long size, boolean zeroes, boolean keepSize, long offset, long end) {
         if (!keepSize && end > size) {
-            if (file.trimBound() > size) {
-                files.trimBehind(inode, file);
-            }
             checkFree(end - size);
         } else if (!zeroes) {
             checkFree(end - offset);
@@ -153,7 +151,7 @@ final class SpaceOperations {
     }
 
     long seek(Call call, InodeId inode, long offset, int whence) {
-        call.beforeWait();
+        call.beforeWait(WaitRank.OTHER_MOUNT);
         if (whence != OpenFlags.SEEK_DATA && whence != OpenFlags.SEEK_HOLE) {
             throw new FsException(Errno.EINVAL);
         }
@@ -161,8 +159,8 @@ final class SpaceOperations {
         if (state != null && state.mayHaveDirtyPages()) {
             kernel.invalidateData(inode, 0, 0); // The kernel first sends what programs stored.
         }
-        try (LeaseUse _ = reader.use(call, inode, LeaseMode.READ, false)) {
-            long size = reader.underLease(call, inode).size();
+        try (InodeUse use = access.use(call, inode, LeaseMode.READ, false)) {
+            long size = use.attributes(call).size();
             if (offset < 0 || offset >= size) {
                 throw new FsException(Errno.ENXIO);
             }

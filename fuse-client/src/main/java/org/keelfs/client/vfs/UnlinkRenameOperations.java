@@ -6,6 +6,7 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.cache.CachedDirectory;
 import org.keelfs.client.cache.CachedDirectory.Child;
@@ -15,6 +16,7 @@ import org.keelfs.client.directory.DirectoryDelegation;
 import org.keelfs.client.directory.DirectoryPrefetcher;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
+import org.keelfs.client.inode.InodeAccess;
 import org.keelfs.client.inode.OwnedFile;
 import org.keelfs.client.inode.Pins;
 import org.keelfs.client.inode.UnlinkGrace;
@@ -47,6 +49,7 @@ final class UnlinkRenameOperations {
     private final MetadataCache cache;
     private final FileData data;
     private final FileStates states;
+    private final InodeAccess access;
     private final MountQuotas quotas;
     private final NamespaceOperations names;
     private final Pins pins;
@@ -70,6 +73,7 @@ final class UnlinkRenameOperations {
         this.cache = parts.cache();
         this.data = parts.data();
         this.states = parts.states();
+        this.access = parts.access();
         this.quotas = parts.quotas();
         this.names = names;
         this.pins = parts.pins();
@@ -103,7 +107,7 @@ final class UnlinkRenameOperations {
             notePin(done, victim.inode());
             return;
         }
-        call.beforeWait();
+        call.beforeWait(WaitRank.OTHER_MOUNT);
         List<IssuedCommand> commands = new ArrayList<>(2);
         boolean pinned = pinIfOpen(victim, mayKeep(victim), commands);
         commands.add(unlink);
@@ -145,7 +149,7 @@ final class UnlinkRenameOperations {
             prefetcher.beforeChange(call, victim.inode());
         }
         CommandOutcome outcome;
-        try (FileState locked = states.locked(call, victim.inode())) {
+        try (FileState locked = access.lock(call, victim.inode())) {
             boolean mayBeLookedUp =
                     command.command() instanceof RenameCommand
                             || kept.hasMissed()
@@ -226,7 +230,7 @@ final class UnlinkRenameOperations {
         if (victim == null || (!keeps && states.ifPresent(victim.inode()) == null)) {
             return false;
         }
-        try (FileState locked = states.locked(victim.inode())) {
+        try (FileState locked = access.lock(victim.inode())) {
             if (keeps) {
                 kept.keep(locked);
             }
@@ -282,7 +286,7 @@ final class UnlinkRenameOperations {
         if (states.ifPresent(inode) == null) {
             return false;
         }
-        try (FileState locked = states.locked(inode)) {
+        try (FileState locked = access.lock(inode)) {
             return locked.handles.isPinned();
         }
     }
@@ -312,7 +316,8 @@ final class UnlinkRenameOperations {
                         (flags & RenameCommand.WHITEOUT) != 0
                                 ? quotas.newInode(call, oldParent)
                                 : Reservation.none()) {
-            storeAndRename(call, command, source, victim);
+            boolean needsServer = there.needsServer() || back.needsServer();
+            storeAndRename(call, command, source, victim, needsServer);
             List.of(there, back, replaced, whiteout).forEach(Reservation::use);
         }
         names.onRenamed(source.inode(), newParent, newName);
@@ -323,8 +328,12 @@ final class UnlinkRenameOperations {
 
     /** A file replaces another one only when its bytes are stored (decision 0125). */
     private void storeAndRename(
-            Call call, RenameCommand command, Attributes source, @Nullable Attributes victim) {
-        if (victim == null && tryRenameToFreeName(call, command, source)) {
+            Call call,
+            RenameCommand command,
+            Attributes source,
+            @Nullable Attributes victim,
+            boolean needsServer) {
+        if (victim == null && tryRenameToFreeName(call, command, source, needsServer)) {
             return;
         }
         if (victim == null || (command.flags() & RenameCommand.NOREPLACE) == 0) {
@@ -333,7 +342,7 @@ final class UnlinkRenameOperations {
         if (victim != null && (command.flags() & RenameCommand.EXCHANGE) != 0) {
             storeIfRegular(call, victim);
         }
-        rename(call, command, source, victim);
+        rename(call, command, source, victim, needsServer);
     }
 
     private void storeIfRegular(Call call, Attributes file) {
@@ -346,7 +355,8 @@ final class UnlinkRenameOperations {
      * Renames a file without a wait for its bytes. Returns false, and changes nothing, when space
      * is short, or when another mount has taken the name since its lookup.
      */
-    private boolean tryRenameToFreeName(Call call, RenameCommand asked, Attributes source) {
+    private boolean tryRenameToFreeName(
+            Call call, RenameCommand asked, Attributes source, boolean needsServer) {
         if ((asked.flags() & RenameCommand.EXCHANGE) != 0
                 || !writeBacks.isIncomplete(source.inode())
                 || freeSpace.isShort(call)) {
@@ -362,7 +372,7 @@ final class UnlinkRenameOperations {
                         flags,
                         asked.lookedUp());
         try {
-            rename(call, command, source, null);
+            rename(call, command, source, null, needsServer);
             return true;
         } catch (FsException e) {
             if (e.errno() != Errno.EEXIST || flags == asked.flags()) {
@@ -372,8 +382,15 @@ final class UnlinkRenameOperations {
         }
     }
 
+    /**
+     * @param needsServer see {@link Reservation#needsServer}
+     */
     private void rename(
-            Call call, RenameCommand command, Attributes source, @Nullable Attributes victim) {
+            Call call,
+            RenameCommand command,
+            Attributes source,
+            @Nullable Attributes victim,
+            boolean needsServer) {
         InodeId oldParent = command.oldParent();
         InodeId newParent = command.newParent();
         int flags = command.flags();
@@ -383,15 +400,16 @@ final class UnlinkRenameOperations {
         boolean same = victim != null && victim.inode().equals(source.inode());
         Attributes taken = replaces && !same ? victim : null;
         if (!whitesOut
+                && !needsServer
                 && tryRemoveLocally(call, rename, taken, oldParent, newParent)
                         instanceof CommandOutcome done) {
             notePin(done, command.lookedUp());
             return;
         }
-        call.beforeWait();
+        call.beforeWait(WaitRank.OTHER_MOUNT);
         List<IssuedCommand> commands = new ArrayList<>(2);
         boolean pinned = replaces && pinIfOpen(victim, mayKeep(victim), commands);
-        commands.add(rename);
+        commands.add(rename.checkingQuota(!oldParent.equals(newParent)));
         List<InodeId> moved =
                 victim == null ? List.of(source.inode()) : List.of(source.inode(), victim.inode());
         try (NamespaceWriter.PendingChange _ = writer.change(moved);

@@ -27,6 +27,7 @@ import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
 import org.keelfs.client.inode.HandlePrefetcher;
 import org.keelfs.client.inode.Handles;
+import org.keelfs.client.inode.InodeAccess;
 import org.keelfs.client.inode.InodeReader;
 import org.keelfs.client.inode.OpenFilePins;
 import org.keelfs.client.inode.Pins;
@@ -81,6 +82,7 @@ public final class Vfs implements FileSystem {
     private final KernelCache kernel;
     private final InodeId root;
     private final InodeReader reader;
+    private final InodeAccess access;
     private final AttributeOperations attributes;
     private final OpenOperations opens;
     private final CloseOperations closes;
@@ -132,32 +134,32 @@ public final class Vfs implements FileSystem {
         var meta = new NamespaceClient(session, writer::drain, writer::awaitDecided);
         this.kernelNames = kernelNames(session, leases, cache, kernel);
         this.moved = new MovedFiles(lookups, kernel);
-        this.states = new FileStates(leases.deadlines());
         this.leases = leases;
         this.writer = writer;
         this.cache = cache;
         this.data = data;
         int chunkBytes = session.volume().getChunkBytes();
+        this.states = new FileStates();
         this.reader = new InodeReader(leases, writer, cache, data, states, meta, kernelNames);
-        var pins = new Pins(leases, writer, cache, data, states);
+        this.access = new InodeAccess(leases, states, reader);
+        var pins = new Pins(leases, writer, cache, data, states, access);
         this.sizes = new WriteBacks(writer, data, states, pins);
         this.kept = new UnlinkGrace(states, pins);
         this.openPins = new OpenFilePins(writer, states, handles, kept);
         var unsent = new UnsentUsage(writer, data, states, sizes, kept);
         this.quotas = new MountQuotas(session, reader, unsent, cache::path);
         this.jobs = options.jobs();
-        this.writers = new FileWriters(data, states, writer);
-        var parts =
-                new VfsParts(leases, writer, cache, data, states, reader, pins, quotas, writers);
+        this.writers = new FileWriters(data, states, access, writer);
+        VfsParts parts = parts(pins);
         this.accessTimes =
-                new AccessTimes(states, clock, options.accessRule(), handles, reader, sizes);
+                new AccessTimes(access, clock, options.accessRule(), handles, reader, sizes);
         this.locks = new LockOperations(fileLocks, writer);
         var freeSpace = new FreeSpace(data, meta::statfsAsync);
         this.attributes =
                 new AttributeOperations(parts, clock, sizes, locks, freeSpace, chunkBytes);
         this.directories =
                 new DirectoryOperations(
-                        leases, cache, states, meta, handles, kernelNames, moved, reader);
+                        leases, cache, states, meta, handles, kernelNames, moved, reader, access);
         this.handlePrefetcher = new HandlePrefetcher(leases, handles, reader);
         this.ahead =
                 new DirectoryPrefetcher(
@@ -179,17 +181,21 @@ public final class Vfs implements FileSystem {
         this.packed = new PackOperations(parts, sizes, this::in);
         this.permissions =
                 new InodePermissions(parts, session, this::in, kernelNames, delegation, kept);
-        this.recalls =
-                new Recalls(writer, cache, data, states, kernelNames, sizes, delegation, openPins);
+        this.recalls = new Recalls(parts, kernelNames, sizes, delegation, openPins);
         this.leaseReturns = new LeaseReturns(session, leases, kernel, recalls);
         this.sender =
                 new CommandSender(session, writer, leases, leaseReturns, cache, states::onLost);
         this.resumption = newResumption(parts, fileLocks.events(), session::execute);
     }
 
+    private VfsParts parts(Pins pins) {
+        return new VfsParts(
+                leases, writer, cache, data, states, reader, access, pins, quotas, writers);
+    }
+
     private Resumption newResumption(VfsParts parts, LockedInodes lockedInodes, Executor blocking) {
-        var access = new KernelAccess(kernel, notifier, blocking);
-        var lost = new LostChanges(parts, jobs, handles, lockedInodes, recalls, access);
+        var caches = new KernelAccess(kernel, notifier, blocking);
+        var lost = new LostChanges(parts, jobs, handles, lockedInodes, recalls, caches);
         jobs.beforeStopEnds(lost::dropMappedPages);
         lockedInodes.connect(new ChangesUnderLocks(parts, sizes, jobs, lost));
         return new Resumption(parts, leaseReturns, lockedInodes, lost);
@@ -257,7 +263,7 @@ public final class Vfs implements FileSystem {
     /** Frees what lost leases have left behind. Called about every minute. */
     public void sweep() {
         leases.sweep();
-        states.sweep();
+        access.sweep();
     }
 
     public DirectoryPrefetcher prefetcher() {

@@ -3,6 +3,7 @@ package org.keelfs.client.vfs;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.data.FileData;
 import org.keelfs.client.inode.FileStates;
+import org.keelfs.client.inode.InodeAccess;
 import org.keelfs.client.inode.InodeReader;
 import org.keelfs.client.inode.Pins;
 import org.keelfs.client.lease.Leases;
@@ -17,6 +18,7 @@ record VfsParts(
         FileData data,
         FileStates states,
         InodeReader reader,
+        InodeAccess access,
         Pins pins,
         MountQuotas quotas,
         FileWriters writers) {}

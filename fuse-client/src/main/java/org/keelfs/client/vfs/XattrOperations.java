@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.Map;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.cache.CachedInode;
 import org.keelfs.client.cache.MetadataCache;
@@ -110,7 +111,7 @@ final class XattrOperations {
 
     /** The server's answer has no xattrs, so the inode is read again when needed. */
     private void submit(Call call, InodeId inode, IssuedCommand command) {
-        call.beforeWait();
+        call.beforeWait(WaitRank.OTHER_MOUNT);
         try (NamespaceWriter.PendingChange _ = writer.change(List.of(inode))) {
             var _ = writer.submitOne(call.job(), command);
             cache.forgetInode(inode);

@@ -5,6 +5,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.activity.Inspector;
 import org.keelfs.client.activity.MountInspector;
 import org.keelfs.client.api.AttributeChange;
@@ -428,7 +429,7 @@ final class Dispatch {
     }
 
     private int syncfs(Call call) {
-        call.beforeWait();
+        call.beforeWait(WaitRank.OTHER_MOUNT);
         inspector.syncFileSystem();
         return 0;
     }
@@ -512,7 +513,7 @@ final class Dispatch {
 
     private byte[] xattr(Exchange x, Call call, Name name) {
         if (MountInspector.isQuestion(name, x.inode().value() == ROOT)) {
-            call.beforeWait();
+            call.beforeWait(WaitRank.OTHER_MOUNT);
             return inspector.answer(name, call.caller().uid(), call.pid());
         }
         return fs.getXattr(call, x.inode(), name);

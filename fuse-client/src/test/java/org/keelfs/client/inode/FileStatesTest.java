@@ -6,9 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
-import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
-import org.keelfs.base.TransferProgress;
 import org.keelfs.client.api.Call;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
@@ -21,11 +19,14 @@ final class FileStatesTest {
     private static final Attributes EMPTY =
             new Attributes(FILE, FileType.REGULAR, 0644, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0);
 
-    private final FileStates states = new FileStates(new Deadlines(1_000, TransferProgress.NONE));
+    private final FileStates states = new FileStates();
+
+    /** No call of these tests needs a lease, or finds a lock busy. */
+    private final InodeAccess access = new InodeAccess(null, states, null);
 
     /** The error that fsync(2) tells a handle that is opened now. */
     private Optional<Errno> toldNow() {
-        try (FileState state = states.locked(FILE)) {
+        try (FileState state = access.lock(FILE)) {
             var error = Optional.ofNullable(state.errors.after(state.errors.toldBefore()));
             int _ = state.errors.tell();
             return error;
@@ -42,12 +43,12 @@ final class FileStatesTest {
     /** All its bytes are at the nodes, and nobody would ever find them. */
     @Test
     void aSizeThatTheServerNeverHeardOfIsALoss() {
-        try (FileState state = states.locked(FILE)) {
+        try (FileState state = access.lock(FILE)) {
             state.ownMade(EMPTY);
             state.owned().onWrite(4_096, 1, false);
         }
         states.ifPresent(FILE).lose();
-        states.sweep();
+        access.sweep();
         assertEquals(Optional.of(Errno.EIO), toldNow());
     }
 
@@ -55,19 +56,19 @@ final class FileStatesTest {
     @Test
     void aCallChecksTheOrderOfAFreeLock() {
         var call = new Call(Caller.ROOT, 1, 0, true);
-        try (FileState _ = states.locked(call, new InodeId(FILE.value() + 1))) {
-            assertThrows(AssertionError.class, () -> states.locked(call, FILE).close());
+        try (FileState _ = access.lock(call, new InodeId(FILE.value() + 1))) {
+            assertThrows(AssertionError.class, () -> access.lock(call, FILE).close());
         }
     }
 
     @Test
     void aSweepRemovesTheStateOfALostLease() {
-        try (FileState state = states.locked(FILE)) {
+        try (FileState state = access.lock(FILE)) {
             state.ownMade(EMPTY);
         }
-        states.sweep();
+        access.sweep();
         states.ifPresent(FILE).lose();
-        states.sweep();
+        access.sweep();
         assertNull(states.ifPresent(FILE));
     }
 }

@@ -38,7 +38,7 @@ import org.keelfs.wire.proto.MetadataProto.LeaseGrant;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseReply;
 
 /**
- * A clone needs the leases and the locks of two files. {@link org.keelfs.base.RankedLock} throws at
+ * A clone needs the leases and the locks of two files. {@link org.keelfs.base.LockOrder} throws at
  * a wrong order.
  */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)

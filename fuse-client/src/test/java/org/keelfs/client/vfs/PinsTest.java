@@ -7,10 +7,9 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.keelfs.base.Clock;
-import org.keelfs.base.Deadlines;
-import org.keelfs.base.TransferProgress;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.inode.FileStates;
+import org.keelfs.client.inode.InodeAccess;
 import org.keelfs.client.inode.Pins;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.client.namespace.OneMountServer;
@@ -39,8 +38,10 @@ class PinsTest {
                             Clock.SYSTEM,
                             false,
                             OneMount.TIMEOUT_MS);
-            var states = new FileStates(new Deadlines(OneMount.TIMEOUT_MS, TransferProgress.NONE));
-            new Pins(mount.leases, writer, cache, OneMount.noBytes(), states).unpin(List.of());
+            var states = new FileStates();
+            var access = new InodeAccess(mount.leases, states, null);
+            new Pins(mount.leases, writer, cache, OneMount.noBytes(), states, access)
+                    .unpin(List.of());
         }
         assertFalse(calls.contains(RpcMethod.SUBMIT));
     }

@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.AttributeChange;
 import org.keelfs.client.api.AttributesAnswer;
 import org.keelfs.client.api.Call;
@@ -105,7 +106,7 @@ public final class MemoryFileSystem implements FileSystem {
 
     private void begin(Call call) {
         if (alwaysMoves) {
-            call.beforeWait();
+            call.beforeWait(WaitRank.OTHER_MOUNT);
         }
     }
 
@@ -334,7 +335,7 @@ public final class MemoryFileSystem implements FileSystem {
     }
 
     private void await(Call call, CountDownLatch gate) {
-        call.beforeWait();
+        call.beforeWait(WaitRank.OTHER_MOUNT);
         waiting.incrementAndGet();
         try {
             gate.await();

@@ -4,7 +4,6 @@ import static org.keelfs.it.system.host.VirtualTime.MS;
 import static org.keelfs.it.system.host.VirtualTime.S;
 
 import org.keelfs.it.system.cluster.MountHost;
-import org.keelfs.it.system.host.SeededScheduler;
 import org.keelfs.it.system.host.VirtualTime;
 import org.keelfs.it.system.kernel.FuseConnection.Request;
 
@@ -24,14 +23,7 @@ final class ProgressCheck implements Runnable {
     /** For waits that are not calls on a mount, such as commands and starts of servers. */
     private static final long SILENCE_LIMIT_NS = 1_000 * S;
 
-    /**
-     * A known bug (docs/operations/quotas.md): calls take a quota's turn and a lease in opposite
-     * orders, and wait until the turn's timeout.
-     */
-    private static final String KNOWN_STALL = "QuotaTurn";
-
     private final Simulation simulation;
-    private long knownStallNs;
 
     ProgressCheck(Simulation simulation) {
         this.simulation = simulation;
@@ -62,13 +54,7 @@ final class ProgressCheck implements Runnable {
         long nowNs = VirtualTime.now();
         long waitedNs = nowNs - Math.max(request.sinceNs(), simulation.faults().calmSinceNs());
         long limitNs = simulation.faults().count() == 0 ? CALM_LIMIT_NS : AFTER_FAULT_LIMIT_NS;
-        if (waitedNs < limitNs - S) {
-            return;
-        }
-        if (SeededScheduler.active().waitingThreads().contains(KNOWN_STALL)) {
-            knownStallNs = nowNs;
-        }
-        if (request.isLockWait() || knownStallNs > request.sinceNs()) {
+        if (request.isLockWait()) {
             limitNs = LOCK_LIMIT_NS;
         }
         if (waitedNs >= limitNs) {

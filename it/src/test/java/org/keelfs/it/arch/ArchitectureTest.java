@@ -305,6 +305,38 @@ final class ArchitectureTest {
                             .resideInAnyPackage(packages("fuse..", "rpc..")));
         }
 
+        /** See docs/design/locking.md. The other exceptions implement these methods. */
+        @Test
+        void onlyInodeAccessUsesLeasesAndLocksFiles() {
+            String client = ROOT + "client.";
+            for (var acquired :
+                    List.of(
+                            List.of("lease.Leases", "use|tryUse"),
+                            List.of("lease.AwaitedUse", "take"),
+                            List.of("kernel.KernelPages", "beginFill|beginWrite"),
+                            List.of("inode.FileStates", "getOrCreate"),
+                            List.of("inode.FileState", "lock|resizing"))) {
+                check(
+                        noClasses()
+                                .that(not(named("InodeAccess|Leases|AwaitedUse|FileStates?")))
+                                .should()
+                                .accessTargetWhere(
+                                        DescribedPredicate.describe(
+                                                "acquires " + acquired,
+                                                access ->
+                                                        access.getTargetOwner()
+                                                                        .getName()
+                                                                        .equals(
+                                                                                client
+                                                                                        + acquired
+                                                                                                .getFirst())
+                                                                && access.getName()
+                                                                        .matches(
+                                                                                acquired
+                                                                                        .getLast()))));
+            }
+        }
+
         @Test
         void theApiKnowsNothingOfTheClient() {
             uses("client.api", "base..", "model..");

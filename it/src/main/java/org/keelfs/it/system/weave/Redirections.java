@@ -140,7 +140,7 @@ final class Redirections {
     private static final Pattern SHARED_BY_PROCESSES =
             Pattern.compile(
                     "org/keelfs/(process|metrics|crypto|parity|config|cli)/.*"
-                            + "|.*/(ThrottledLog|CallTrace|RankedLock|\\w*Statistics).*");
+                            + "|.*/(ThrottledLog|CallTrace|RankedLock|LockOrder|\\w*Statistics).*");
 
     private Redirections() {}
 

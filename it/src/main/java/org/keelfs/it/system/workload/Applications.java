@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.WaitRank;
 import org.keelfs.it.system.cluster.FaultInjector;
 import org.keelfs.it.system.cluster.MountHost;
 import org.keelfs.it.system.cluster.SimulatedCluster;
@@ -327,7 +328,7 @@ public final class Applications {
                     InodeId.ROOT,
                     "syncfs",
                     (_, call) -> {
-                        call.beforeWait();
+                        call.beforeWait(WaitRank.OTHER_MOUNT);
                         mount.stack().vfs().finalFlush().syncAndReport(false);
                     });
         }

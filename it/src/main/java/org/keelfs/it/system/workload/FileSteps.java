@@ -141,9 +141,17 @@ final class FileSteps {
         try (Held _ = file.turn(true)) {
             change(
                     () -> {
-                        descriptor.truncate(size);
+                        resize(size);
                         file.resize(size);
                     });
+        }
+    }
+
+    private void resize(long size) {
+        switch (size > VolumeModel.DATA_BYTES_MAX ? random.nextInt(3) : 0) {
+            case 1 -> descriptor.fallocate(0, 0, size);
+            case 2 -> descriptor.write(size - 1, new byte[1], true);
+            default -> descriptor.truncate(size);
         }
     }
 

@@ -11,7 +11,7 @@ public enum Operation {
     APPEND,
     TRUNCATE,
 
-    /** A truncation to hundreds of MiB, which needs a reservation under a quota. */
+    /** Grows a file by hundreds of MiB in one call, which the server checks against the quotas. */
     GROW,
     FALLOCATE,
 

@@ -15,6 +15,7 @@ import java.util.function.Consumer;
 import java.util.function.LongFunction;
 import java.util.function.Supplier;
 import org.keelfs.base.Errno;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.BlockDevice;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.OpenFlags;
@@ -70,7 +71,7 @@ final class SectorHistory {
                 InodeId.ROOT,
                 "create-device",
                 (_, call) -> {
-                    call.beforeWait();
+                    call.beforeWait(WaitRank.OTHER_MOUNT);
                     mount.stack().devices(call).create(DEVICE, 2L * VolumeModel.CHUNK_BYTES, true);
                 });
     }

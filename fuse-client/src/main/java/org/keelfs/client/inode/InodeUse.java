@@ -1,0 +1,45 @@
+package org.keelfs.client.inode;
+
+import org.keelfs.base.LockOrder;
+import org.keelfs.base.WaitRank;
+import org.keelfs.client.api.Call;
+import org.keelfs.client.lease.LeaseUse;
+import org.keelfs.model.Attributes;
+import org.keelfs.model.InodeId;
+
+/**
+ * An inode whose lease the current thread uses. Until {@link #close} the mount does not return the
+ * lease, so the thread must not wait for another mount. Confined to that thread.
+ */
+public final class InodeUse implements AutoCloseable {
+    private final InodeId inode;
+    private final LeaseUse lease;
+    private final InodeReader reader;
+
+    InodeUse(InodeId inode, LeaseUse lease, InodeReader reader) {
+        this.inode = inode;
+        this.lease = lease;
+        this.reader = reader;
+        LockOrder.onAcquired(WaitRank.LEASE, 0);
+    }
+
+    public InodeId inode() {
+        return inode;
+    }
+
+    /**
+     * The present attributes. If they are not cached, the server is asked, which answers the holder
+     * of a lease at once.
+     *
+     * @throws org.keelfs.base.FsException ESTALE if the inode is gone
+     */
+    public Attributes attributes(Call call) {
+        return reader.underLease(call, inode);
+    }
+
+    @Override
+    public void close() {
+        LockOrder.onReleased(WaitRank.LEASE, 0);
+        lease.close();
+    }
+}
