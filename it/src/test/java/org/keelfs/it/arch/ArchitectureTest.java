@@ -318,7 +318,7 @@ final class ArchitectureTest {
                             List.of("inode.FileState", "lock|resizing"))) {
                 check(
                         noClasses()
-                                .that(not(named("InodeAccess|Leases|AwaitedUse|FileStates?")))
+                                .that(not(named("(InodeAccess|Leases|AwaitedUse|FileStates?)")))
                                 .should()
                                 .accessTargetWhere(
                                         DescribedPredicate.describe(
