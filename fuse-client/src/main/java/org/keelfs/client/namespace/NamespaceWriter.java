@@ -292,9 +292,9 @@ public final class NamespaceWriter {
         drain();
         Consumer<SubmitReply> learn =
                 reply -> {
-                    if (!batch.isGivenUp() || session.leasesLeftNs() > 0) {
-                        onArrival.accept(reply); // After a pause, a grant may be broken by now.
-                    }
+                    // After a pause, a grant may be broken by now.
+                    boolean isLate = batch.isGivenUp() && session.leasesLeftNs() == 0;
+                    onArrival.accept(isLate ? withoutLeases(reply) : reply);
                     if (batch.isGivenUp()) {
                         forgetChanged(reply);
                     }
@@ -322,6 +322,12 @@ public final class NamespaceWriter {
             }
         }
         return outcomes;
+    }
+
+    private static SubmitReply withoutLeases(SubmitReply reply) {
+        SubmitReply.Builder stripped = reply.toBuilder();
+        stripped.getResultsBuilderList().forEach(CommandResult.Builder::clearLease);
+        return stripped.build();
     }
 
     private static Stream<Attributes> changed(CommandOutcome o) {

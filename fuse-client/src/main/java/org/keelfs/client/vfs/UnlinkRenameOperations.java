@@ -113,7 +113,8 @@ final class UnlinkRenameOperations {
         commands.add(unlink);
         try (DirectoryChange change = names.beginChange(parent, victim.inode())) {
             CommandOutcome done =
-                    change.submit(call.job(), commands, reply -> notePins(reply, victim.inode()));
+                    change.submit(
+                            call.job(), commands, reply -> notePins(reply, victim.inode(), pinned));
             change.remove(name);
             onRemoved(done, victim, pinned);
         } finally {
@@ -262,8 +263,16 @@ final class UnlinkRenameOperations {
         }
     }
 
-    /** The answer may come after the caller has given up. Takes no lock. */
-    private void notePins(SubmitReply reply, @Nullable InodeId lookedUp) {
+    /**
+     * The answer may come long after the caller has given up, and after the unpin of the victim.
+     * Takes no lock.
+     *
+     * @param pinned whether the batch has a pin of {@code lookedUp}
+     */
+    private void notePins(SubmitReply reply, @Nullable InodeId lookedUp, boolean pinned) {
+        if (pinned && lookedUp != null) {
+            kept.onPinSent(lookedUp);
+        }
         reply.getResultsList().forEach(result -> notePin(CommandCodec.decode(result), lookedUp));
     }
 
@@ -416,7 +425,10 @@ final class UnlinkRenameOperations {
                 DirectoryChange from = names.beginChange(oldParent);
                 DirectoryChange to = names.beginChange(newParent)) {
             CommandOutcome done =
-                    to.submit(call.job(), commands, reply -> notePins(reply, command.lookedUp()));
+                    to.submit(
+                            call.job(),
+                            commands,
+                            reply -> notePins(reply, command.lookedUp(), pinned));
             from.settled();
             noteRenamed(command, done, from, to);
             onRemoved(done, victim, pinned);

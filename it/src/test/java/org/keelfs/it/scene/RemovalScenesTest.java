@@ -1,6 +1,7 @@
 package org.keelfs.it.scene;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.keelfs.it.system.host.VirtualTime.S;
 
@@ -52,5 +53,22 @@ final class RemovalScenesTest {
 
         FailedCall stat = assertThrows(FailedCall.class, () -> shell.process().stat(directory));
         assertEquals(Errno.ESTALE, stat.errno());
+    }
+
+    /** The unlink waits for a recall at the server, and the unpin of its victim overtakes it. */
+    @Scene("programs=0 level=2")
+    void aKilledUnlinkThatIsAppliedMuchLaterLeavesNoPin(Simulation run) {
+        var shell = MountShell.on(run, 1);
+        shell.append("file", "x");
+        MountShell.on(run, 2).inode("file");
+        FuseConnection kernel = run.cluster().mounts().getFirst().kernel().connection();
+        try (var _ = run.faults().begin(FaultKind.ISOLATE, run.cluster().mounts().getLast())) {
+            kernel.killWaitingProcesses(1);
+            assertThrows(FailedCall.class, () -> shell.remove("file"));
+            kernel.killWaitingProcesses(0);
+            VirtualTime.sleep(20 * S);
+        }
+        // The final checks find an inode without a name.
+        assertFalse(MountShell.on(run, 1).exists("file"));
     }
 }
