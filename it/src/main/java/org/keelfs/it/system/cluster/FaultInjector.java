@@ -296,6 +296,8 @@ public final class FaultInjector {
             case HUNG_DISK -> slowDown(host, Long.MAX_VALUE);
             case FULL_DISK -> {
                 cluster.expectError("not flushed"); // A snapshot fails, and the data stays dirty.
+                // A recall drops bytes whose writer has got ENOSPC.
+                cluster.expectError("not yet written are lost: no layout");
                 yield ((ServerHost) victim)
                         .fillDisk(random.nextBoolean() ? 0 : random.nextLong(300 << 20));
             }

@@ -338,7 +338,7 @@ public final class SimulatedCluster {
         }
         boolean excused =
                 error.isEmpty()
-                        || expectedErrors.stream().anyMatch(error::contains)
+                        || expectedErrors.stream().anyMatch((error + message)::contains)
                         || mounts.stream().anyMatch(each -> each.mayLogError(host, error))
                         || servers.stream().anyMatch(each -> each.mayLogError(host))
                         || nodes.stream().anyMatch(each -> each.mayLogError(host));

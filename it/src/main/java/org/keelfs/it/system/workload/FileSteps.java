@@ -148,7 +148,7 @@ final class FileSteps {
     }
 
     private void resize(long size) {
-        switch (size > VolumeModel.DATA_BYTES_MAX ? random.nextInt(3) : 0) {
+        switch (size > Math.max(file.size, VolumeModel.DATA_BYTES_MAX) ? random.nextInt(3) : 0) {
             case 1 -> descriptor.fallocate(0, 0, size);
             case 2 -> descriptor.write(size - 1, new byte[1], true);
             default -> descriptor.truncate(size);
