@@ -43,7 +43,8 @@ public final class KernelMount extends MountLife {
     private final Activity activity = new Activity(requests::underWay);
     private final Notifier notifier =
             new Notifier(
-                    threads(Notifier.THREADS, "fuse-notify-"),
+                    Executors.newCachedThreadPool(
+                            Thread.ofPlatform().daemon().name("fuse-notify-", 0).factory()),
                     threads(Notifier.NAME_THREADS, "fuse-names-"),
                     requests);
     private final KillWatchdog watchdog = new KillWatchdog();

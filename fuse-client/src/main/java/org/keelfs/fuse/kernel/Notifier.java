@@ -29,9 +29,6 @@ import org.slf4j.LoggerFactory;
 final class Notifier implements KernelCache {
     private static final Logger LOG = LoggerFactory.getLogger(Notifier.class);
 
-    /** Notifications about pages at a time. Each waits mostly for reads in progress. */
-    static final int THREADS = 4;
-
     /**
      * Notifications about names at a time, on threads of their own. Each may wait for a call in its
      * directory, and that call for the pages of a file.
@@ -50,7 +47,7 @@ final class Notifier implements KernelCache {
     private static final long ATTRIBUTES_ONLY = -1;
     private static final int END_WAIT_S = 10;
 
-    private final ExecutorService threads;
+    private final BlockingCalls threads;
     private final ExecutorService nameThreads;
     private final Requests requests;
 
@@ -64,12 +61,12 @@ final class Notifier implements KernelCache {
     private volatile boolean mapsDirectHandles;
 
     /**
-     * @param threads {@link #THREADS} platform threads, ended by {@link #end}
+     * @param threads a pool of platform threads without a limit, ended by {@link #end}
      * @param nameThreads {@link #NAME_THREADS} platform threads, ended by {@link #end}
      * @param requests that wait here; the kernel may have locked their directories
      */
     Notifier(ExecutorService threads, ExecutorService nameThreads, Requests requests) {
-        this.threads = threads;
+        this.threads = new BlockingCalls(threads);
         this.nameThreads = nameThreads;
         this.requests = requests;
     }
@@ -88,7 +85,8 @@ final class Notifier implements KernelCache {
     @Override
     public boolean invalidateData(InodeId inode, long offset, long length) {
         long bytes = length == 0 ? ALL_PAGES : length;
-        return isKnown(inode, run(threads, () -> sendInode(buffers.get(), inode, offset, bytes)));
+        Supplier<Integer> sending = () -> sendInode(buffers.get(), inode, offset, bytes);
+        return isKnown(inode, run(() -> threads.start(sending)));
     }
 
     /** The kernel waits for no request here, so the caller's thread sends the notification. */
@@ -105,7 +103,8 @@ final class Notifier implements KernelCache {
 
     @Override
     public void expireNames(InodeId directory, Collection<Name> names) {
-        report(run(nameThreads, () -> sendNames(directory, names)), directory);
+        Supplier<Integer> sending = () -> sendNames(directory, names);
+        report(run(() -> CompletableFuture.supplyAsync(sending, nameThreads)), directory);
     }
 
     @Override
@@ -131,9 +130,9 @@ final class Notifier implements KernelCache {
      * interrupt does not end the wait: a recall continues only when the kernel has dropped the
      * pages.
      */
-    private int run(ExecutorService on, Supplier<Integer> sending) {
+    private int run(Supplier<CompletableFuture<Integer>> start) {
         try {
-            return device == null ? 0 : CompletableFuture.supplyAsync(sending, on).join();
+            return device == null ? 0 : start.get().join();
         } catch (RejectedExecutionException e) {
             return 0;
         }
@@ -228,7 +227,7 @@ final class Notifier implements KernelCache {
         }
         nameThreads.shutdown();
         try {
-            return threads.awaitTermination(END_WAIT_S, TimeUnit.SECONDS)
+            return threads.awaitTermination(END_WAIT_S)
                     && nameThreads.awaitTermination(END_WAIT_S, TimeUnit.SECONDS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

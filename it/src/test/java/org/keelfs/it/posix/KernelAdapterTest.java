@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.lang.Thread.State;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -208,6 +209,51 @@ class KernelAdapterTest extends AdapterContract {
         } finally {
             MountPrograms.clean(where);
         }
+    }
+
+    /**
+     * A buffered write keeps its page locked until the reply, as a read from an unreachable node
+     * does. The invalidation of that file then blocks in the kernel.
+     */
+    @Test
+    void blockedInvalidationsDoNotDelayThoseOfOtherFiles() throws Exception {
+        int blocked = 12;
+        MountPrograms.bash(dir(), "echo data > free");
+        var gate = new CountDownLatch(1);
+        var writers = new ArrayList<Process>();
+        var recalls = new ArrayList<Thread>();
+        fileSystem.holdWrites(gate);
+        try {
+            for (int i = 0; i < blocked; i++) {
+                String script = "echo data > " + dir().resolve("blocked" + i);
+                writers.add(MountPrograms.start(Path.of("/dev/null"), "sh", "-c", script));
+            }
+            Awaitility.await("all writes wait")
+                    .atMost(SOON)
+                    .until(() -> fileSystem.waiting() == blocked);
+            for (int i = 0; i < blocked; i++) {
+                recalls.add(startInvalidation("blocked" + i));
+            }
+            Awaitility.await("all invalidations have begun")
+                    .atMost(SOON)
+                    .until(() -> recalls.stream().allMatch(r -> r.getState() == State.WAITING));
+            assertTrue(startInvalidation("free").join(Duration.ofSeconds(10)));
+            assertTrue(recalls.stream().allMatch(Thread::isAlive), "the pages are still locked");
+        } finally {
+            fileSystem.holdWrites(null);
+            gate.countDown();
+            for (Process writer : writers) {
+                assertTrue(writer.waitFor(SOON.toSeconds(), TimeUnit.SECONDS));
+            }
+        }
+        for (Thread recall : recalls) {
+            assertTrue(recall.join(SOON));
+        }
+    }
+
+    private Thread startInvalidation(String name) {
+        InodeId file = fileSystem.lookup(CALL, InodeId.ROOT, Name.of(name)).attributes().inode();
+        return Thread.ofVirtual().start(() -> mount.cache().invalidateData(file, 0, 0));
     }
 
     @Test
