@@ -89,6 +89,25 @@ public final class Processes {
         }
     }
 
+    /** Whether a thread is running or waits for a CPU. False when this cannot be known. */
+    public static boolean isRunnable(int thread) {
+        try {
+            return status(thread).getOrDefault("State", "").startsWith("R");
+        } catch (IOException _) {
+            return false;
+        }
+    }
+
+    /** The CPU time that a thread has used, as of the last timer tick; 0 if it is unknown. */
+    public static long cpuTimeNs(int thread) {
+        try {
+            String times = Files.readString(Path.of("/proc/" + thread + "/schedstat"));
+            return Long.parseLong(times.split(" ", 2)[0]);
+        } catch (IOException | NumberFormatException _) {
+            return 0;
+        }
+    }
+
     private static long flags(int thread) throws IOException {
         // Reading stat waits for an execve(2), which may wait for this mount. An exiting thread has
         // no memory.

@@ -2,7 +2,10 @@ package org.keelfs.client.kernel;
 
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.StampedLock;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.client.api.Call;
 
 /**
@@ -48,6 +51,21 @@ public final class KernelPages {
      * discarded.
      */
     public final AtomicInteger stale = new AtomicInteger();
+
+    /**
+     * Tells whether the kernel has applied the latest truncation; null if that is already known
+     * ({@link TruncateBarrier#awaitKernelSize}).
+     */
+    final AtomicReference<@Nullable BooleanSupplier> truncation = new AtomicReference<>();
+
+    /**
+     * The mount is about to change the file's size, and no read can see the new size yet.
+     *
+     * @param isApplied tells whether the kernel has that size too
+     */
+    public void onTruncation(BooleanSupplier isApplied) {
+        truncation.set(isApplied);
+    }
 
     /** A handle is opened; {@code cached}: the kernel may keep pages that go through it. */
     public void onOpen(boolean writable, boolean cached) {

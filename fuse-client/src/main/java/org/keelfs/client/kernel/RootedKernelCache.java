@@ -1,6 +1,7 @@
 package org.keelfs.client.kernel;
 
 import java.util.Collection;
+import java.util.function.BooleanSupplier;
 import java.util.function.UnaryOperator;
 import org.keelfs.base.LockOrder;
 import org.keelfs.base.WaitRank;
@@ -45,6 +46,11 @@ public record RootedKernelCache(KernelCache kernel, UnaryOperator<InodeId> nodei
     @Override
     public boolean repeatsAfterStale(int thread) {
         return kernel.repeatsAfterStale(thread);
+    }
+
+    @Override
+    public BooleanSupplier watchReply() {
+        return kernel.watchReply();
     }
 
     @Override

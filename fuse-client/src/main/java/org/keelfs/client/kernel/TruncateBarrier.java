@@ -6,6 +6,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Deadlines;
@@ -17,9 +18,12 @@ import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 
 /**
- * Truncations that began while the kernel may have had an old size of the file. During a truncation
- * the kernel ignores the size in each answer to GETATTR, and Linux 7.3 shows its own size to
- * stat(2). So these answers wait for the truncation (docs/decisions/0024). Thread-safe.
+ * Delays the replies that the kernel would combine with an outdated file size during a truncation
+ * (docs/decisions/0024). Thread-safe.
+ *
+ * <p>During a truncation the kernel ignores the size in each reply to GETATTR, and Linux 7.3 shows
+ * its own size to stat(2). So these replies wait for a truncation that began while the kernel may
+ * have had an old size. A short READ into the page cache waits too: see {@link #awaitKernelSize}.
  */
 public final class TruncateBarrier {
     /**
@@ -33,6 +37,14 @@ public final class TruncateBarrier {
 
     /** When this mount has the attributes, an expected truncation arrives within this time. */
     private static final long ARRIVES_NS = 3_000_000;
+
+    /** The longest time that a READ waits for the truncating program to get a CPU. */
+    private static final long KERNEL_SIZE_TIMEOUT_NS = 1_000_000_000;
+
+    /** The interval between two looks at that program doubles from the first to the second. */
+    private static final long POLL_MIN_NS = 50_000;
+
+    private static final long POLL_MAX_NS = 2_000_000;
 
     private record Truncation(int thread, CompletableFuture<Boolean> ended) {}
 
@@ -86,6 +98,33 @@ public final class TruncateBarrier {
         if (last != null && last.thread == call.pid() && call.pid() != 0) {
             last.ended.complete(true);
         }
+    }
+
+    /**
+     * Delays a short READ into the page cache until the kernel has applied the file's latest
+     * truncation. The kernel pads the page with zeros, and readers copy it up to the size that the
+     * kernel has at that moment (filemap_read in mm/filemap.c). With the old size they would get
+     * zeros that the file never had.
+     *
+     * <p>The caller may use the lease, because the truncation needs no further lease, and the
+     * kernel lowers its size before it waits for the locked page.
+     */
+    public static void awaitKernelSize(Call call, KernelPages pages) {
+        BooleanSupplier isApplied = pages.truncation.get();
+        if (isApplied == null) {
+            return;
+        }
+        call.beforeWait(WaitRank.KERNEL_REPLY);
+        long beganNs = System.nanoTime();
+        long pauseNs = POLL_MIN_NS;
+        while (!isApplied.getAsBoolean() && System.nanoTime() - beganNs < KERNEL_SIZE_TIMEOUT_NS) {
+            if (Thread.interrupted()) {
+                throw new FsException(Errno.EINTR, "interrupted waiting for a truncation");
+            }
+            LockSupport.parkNanos(pauseNs);
+            pauseNs = Math.min(2 * pauseNs, POLL_MAX_NS);
+        }
+        pages.truncation.compareAndSet(isApplied, null);
     }
 
     /** Waits for the present truncation of this file. Returns false when there is none. */

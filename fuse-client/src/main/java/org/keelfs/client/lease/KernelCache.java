@@ -1,6 +1,7 @@
 package org.keelfs.client.lease;
 
 import java.util.Collection;
+import java.util.function.BooleanSupplier;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
@@ -47,6 +48,14 @@ public interface KernelCache {
      */
     default boolean repeatsAfterStale(int thread) {
         return true;
+    }
+
+    /**
+     * Returns a test of whether the kernel has applied the reply to the request that the current
+     * thread is serving with permission to wait. Any thread may call the test, which never waits.
+     */
+    default BooleanSupplier watchReply() {
+        return () -> true;
     }
 
     /** Whether programs can map a handle that goes past the cache, with MAP_SHARED (Linux 6.6). */

@@ -20,6 +20,7 @@ import org.keelfs.client.inode.OwnedFile;
 import org.keelfs.client.inode.Unsent;
 import org.keelfs.client.inode.WriteBacks;
 import org.keelfs.client.kernel.TruncateBarrier;
+import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.client.quota.MountQuotas;
 import org.keelfs.client.quota.Reservation;
@@ -55,6 +56,7 @@ final class AttributeOperations {
     private final WriteBacks writeBacks;
     private final LockOperations locks;
     private final FreeSpace freeSpace;
+    private final KernelCache kernel;
     private final int chunkBytes;
     final TruncateBarrier truncateBarrier;
 
@@ -64,9 +66,11 @@ final class AttributeOperations {
             WriteBacks writeBacks,
             LockOperations locks,
             FreeSpace freeSpace,
+            KernelCache kernel,
             int chunkBytes) {
         this.freeSpace = freeSpace;
         this.locks = locks;
+        this.kernel = kernel;
 
         this.writers = parts.writers();
         this.writer = parts.writer();
@@ -386,6 +390,7 @@ final class AttributeOperations {
         if (size != null) {
             long old = file.size();
             boolean sparse = file.hasHoles(data.unreportedSectors(state.inode));
+            state.pages.onTruncation(kernel.watchReply());
             file.onResized(size, attributes.mtimeNs(), chunkBytes);
             if (size < old) {
                 state.wasShortened = true;

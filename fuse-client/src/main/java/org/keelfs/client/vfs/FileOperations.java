@@ -24,6 +24,7 @@ import org.keelfs.client.inode.InodeUse;
 import org.keelfs.client.inode.OwnedFile;
 import org.keelfs.client.inode.WriteBacks;
 import org.keelfs.client.kernel.KernelPages;
+import org.keelfs.client.kernel.TruncateBarrier;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.namespace.NamespaceWriter;
@@ -151,9 +152,18 @@ final class FileOperations {
 
     private int fillPages(Call call, InodeUse use, long offset, ByteBuffer target) {
         FileState state = states.ifPresent(use.inode());
-        try (InodeAccess.Section _ = state == null ? null : access.fillPages(call, state)) {
+        if (state == null) {
             return readUnderLease(call, use, offset, target);
         }
+        int wanted = target.remaining();
+        int count;
+        try (InodeAccess.Section _ = access.fillPages(call, state)) {
+            count = readUnderLease(call, use, offset, target);
+        }
+        if (count < wanted) {
+            TruncateBarrier.awaitKernelSize(call, state.pages);
+        }
+        return count;
     }
 
     private int readUnderLease(Call call, InodeUse use, long offset, ByteBuffer target) {

@@ -156,7 +156,7 @@ public final class Vfs implements FileSystem {
         this.locks = new LockOperations(fileLocks, writer);
         var freeSpace = new FreeSpace(data, meta::statfsAsync);
         this.attributes =
-                new AttributeOperations(parts, clock, sizes, locks, freeSpace, chunkBytes);
+                new AttributeOperations(parts, clock, sizes, locks, freeSpace, kernel, chunkBytes);
         this.directories =
                 new DirectoryOperations(
                         leases, cache, states, meta, handles, kernelNames, moved, reader, access);

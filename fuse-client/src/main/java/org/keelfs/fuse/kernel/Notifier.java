@@ -8,6 +8,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
@@ -121,6 +122,13 @@ final class Notifier implements KernelCache {
     @Override
     public boolean repeatsAfterStale(int thread) {
         return requests.retries.repeats(thread);
+    }
+
+    @Override
+    public BooleanSupplier watchReply() {
+        return ReplyDelivery.CURRENT.isBound()
+                ? ReplyDelivery.CURRENT.get()::isApplied
+                : () -> true;
     }
 
     private record Expiring(InodeId directory, long sinceNs) {}

@@ -285,9 +285,13 @@ final class Serving {
 
     private void serveWaiting(Exchange x) {
         Requests.Ticket ticket = requests.enter(x);
+        var delivery = new ReplyDelivery(x.pid());
         try {
-            ScopedValue.where(Call.EARLY_ANSWER, x::replyError).run(() -> serve(x, true));
+            ScopedValue.where(Call.EARLY_ANSWER, x::replyError)
+                    .where(ReplyDelivery.CURRENT, delivery)
+                    .run(() -> serve(x, true));
         } finally {
+            delivery.onWritten();
             requests.leave(x, ticket);
         }
     }

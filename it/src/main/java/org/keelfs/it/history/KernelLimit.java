@@ -12,16 +12,6 @@ import org.jspecify.annotations.Nullable;
  * checked. No rule covers a call that changes something.
  */
 enum KernelLimit {
-    /** The kernel fills a short READ with zeros while it truncates the file (fuse_short_read). */
-    ZEROS_BESIDE_TRUNCATION(false) {
-        @Override
-        @Nullable RecordedCall weaken(RecordedCall call, List<RecordedCall> calls) {
-            return zerosAtEnd(call) > 0 && isBesideOwnTruncation(call, calls)
-                    ? withoutZeros(call)
-                    : null;
-        }
-    },
-
     /** The kernel raises its size after an append, while a reader still has the old page. */
     ZEROS_BESIDE_APPEND(false) {
         @Override

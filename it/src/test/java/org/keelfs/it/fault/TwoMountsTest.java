@@ -146,6 +146,44 @@ final class TwoMountsTest {
                 .orThrow();
     }
 
+    /**
+     * The readers open the file first, so that they use the page cache. The kernel pads a short
+     * READ with zeros, and shows them until the truncating thread has lowered the file's size.
+     */
+    @ParameterizedTest
+    @CsvSource({"ftruncate", "open"})
+    void readsBesideATruncationOnTheSameMountReturnNoZeros(String truncation) {
+        String script =
+                """
+                python3 - $A/rewritten-$HOW $HOW <<'END'
+                import os, sys, time
+                path, how = sys.argv[1:]
+                line = b"x" * 80
+                writer = os.open(path, os.O_RDWR | os.O_CREAT)
+                os.write(writer, line)
+                end = time.monotonic() + 3
+                for reader in [os.open(path, os.O_RDONLY) for _ in range(3)]:
+                    if os.fork() == 0:
+                        zeros = 0
+                        while time.monotonic() < end:
+                            zeros += 0 in os.pread(reader, 4096, 0)
+                        os.write(1, b"%d reads with zeros\\n" % zeros)
+                        os._exit(0)
+                while time.monotonic() < end:
+                    if how == "open":
+                        os.close(os.open(path, os.O_RDWR | os.O_TRUNC))
+                    else:
+                        os.ftruncate(writer, 0)
+                    os.pwrite(writer, line, 0)
+                for _ in range(3):
+                    os.wait()
+                END
+                """;
+        assertEquals(
+                "0 reads with zeros\n".repeat(3),
+                shell("HOW=" + truncation + "\n" + script).orThrow());
+    }
+
     @Test
     void appendsFromBothMountsAtOnceLoseAndMixNothing() {
         String append =

@@ -53,16 +53,10 @@ class KernelLimitTest {
     }
 
     @Test
-    void zerosEndACachedReadBesideATruncationOnTheSameMount() {
+    void zerosBesideATruncationAreNotExcused() {
         call(1, 1, 2, "l0 append 7", "");
         call(1, 3, 6, "l0 empty opened", "");
-        excused(KernelLimit.ZEROS_BESIDE_TRUNCATION, 1, 4, 5, "l0 read opened", "0");
-        found(2, 4, 5, "l0 read opened", "0");
-        found(1, 7, 8, "l0 read opened", "0");
-        found(1, 4, 5, "l0 read", "0");
-        found(1, 4, 5, "l0 read opened", "-1");
-        found(1, 4, 5, "l0 read opened", "0,7");
-        found(1, 4, 5, "l0 read opened", "9,0");
+        found(1, 4, 5, "l0 read opened", "0");
     }
 
     @Test

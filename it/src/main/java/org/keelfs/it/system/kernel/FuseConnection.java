@@ -11,6 +11,7 @@ import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.BiFunction;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -50,6 +51,9 @@ public final class FuseConnection {
         }
     }
 
+    /** Bound while a thread serves a request that may wait. */
+    private static final ScopedValue<Request> CURRENT = ScopedValue.newInstance();
+
     private final VirtualProcess daemon;
     private final Journal journal;
     private final SplittableRandom random;
@@ -84,6 +88,15 @@ public final class FuseConnection {
 
     public List<Request> pending() {
         return pending;
+    }
+
+    /** A reply counts as applied when the process that waits for it has run again. */
+    BooleanSupplier watchReply() {
+        if (!CURRENT.isBound()) {
+            return () -> true;
+        }
+        Request request = CURRENT.get();
+        return () -> !pending.contains(request);
     }
 
     public boolean isConnected() {
@@ -140,6 +153,7 @@ public final class FuseConnection {
                 maybeKill(request);
                 result =
                         ScopedValue.where(Call.EARLY_ANSWER, errno -> refuse(request, errno))
+                                .where(CURRENT, request)
                                 .call(() -> body.apply(mounted, waiting));
             }
             if (!request.reply.complete(result)) {

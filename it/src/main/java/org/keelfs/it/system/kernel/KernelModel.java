@@ -8,6 +8,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.client.job.ProcessTable;
@@ -156,6 +157,11 @@ public final class KernelModel implements KernelCache {
     @Override
     public void expireNames(InodeId directory, Collection<Name> names) {
         lockInode(directory, true).close();
+    }
+
+    @Override
+    public BooleanSupplier watchReply() {
+        return connection.watchReply();
     }
 
     @Override
