@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
 
@@ -46,6 +47,9 @@ public record SystemCall(String registers) {
                     ? Set.of(78, 217, 91, 93, 190, 193, 196, 199, 16, 49)
                     : Set.of(61, 52, 55, 7, 10, 13, 16, 29, 200);
 
+    /** fcntl and flock. */
+    private static final Set<Integer> LOCKS = IS_X86 ? Set.of(72, 73) : Set.of(25, 32);
+
     /** Without a path this is futimens(3). */
     private static final int UTIMENSAT = IS_X86 ? 280 : 88;
 
@@ -84,6 +88,15 @@ public record SystemCall(String registers) {
     /** Whether this is rename(2) or one of its variants. */
     public boolean isRename() {
         return RENAMES.contains(number());
+    }
+
+    /** The descriptor that was passed to fcntl(2) or flock(2); empty for any other call. */
+    public OptionalInt lockedDescriptor() {
+        if (!LOCKS.contains(number())) {
+            return OptionalInt.empty();
+        }
+        String register = registers.split(" ", FIELDS)[1].substring("0x".length());
+        return OptionalInt.of((int) Long.parseUnsignedLong(register, 16));
     }
 
     /** Whether the call surely has no directory locked while it asks for attributes. */

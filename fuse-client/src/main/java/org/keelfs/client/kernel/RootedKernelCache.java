@@ -54,6 +54,12 @@ public record RootedKernelCache(KernelCache kernel, UnaryOperator<InodeId> nodei
     }
 
     @Override
+    public void refreshSizeOfLockedFile(int thread) {
+        LockOrder.beforeWait(WaitRank.OTHER_MOUNT);
+        kernel.refreshSizeOfLockedFile(thread);
+    }
+
+    @Override
     public boolean mapsDirectHandles() {
         return kernel.mapsDirectHandles();
     }

@@ -58,6 +58,13 @@ public interface KernelCache {
         return () -> true;
     }
 
+    /**
+     * Makes the kernel learn the current size of the file that a thread is locking. The kernel asks
+     * for it with GETATTR, so the caller must not use a lease. Waits for one second at most, and
+     * ignores interrupts.
+     */
+    default void refreshSizeOfLockedFile(int thread) {}
+
     /** Whether programs can map a handle that goes past the cache, with MAP_SHARED (Linux 6.6). */
     default boolean mapsDirectHandles() {
         return false;

@@ -153,7 +153,7 @@ public final class Vfs implements FileSystem {
         VfsParts parts = parts(pins);
         this.accessTimes =
                 new AccessTimes(access, clock, options.accessRule(), handles, reader, sizes);
-        this.locks = new LockOperations(fileLocks, writer);
+        this.locks = new LockOperations(fileLocks, writer, kernel);
         var freeSpace = new FreeSpace(data, meta::statfsAsync);
         this.attributes =
                 new AttributeOperations(parts, clock, sizes, locks, freeSpace, kernel, chunkBytes);

@@ -54,6 +54,8 @@ final class Libc {
 
         long getxattr(String path, String name, long value, long bytes);
 
+        int statx(int directory, String path, int flags, int mask, long result);
+
         int geteuid();
 
         int memfd_create(String name, int flags);

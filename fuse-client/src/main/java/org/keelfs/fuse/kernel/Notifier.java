@@ -44,6 +44,9 @@ final class Notifier implements KernelCache {
     /** A name takes some microseconds. After this time its directory counts as locked. */
     private static final long LOCKED_NS = 100_000_000;
 
+    /** A lock is granted after this time even if another mount still has the file's lease. */
+    private static final long REFRESH_TIMEOUT_MS = 1_000;
+
     private static final long ALL_PAGES = 0;
     private static final long ATTRIBUTES_ONLY = -1;
     private static final int END_WAIT_S = 10;
@@ -129,6 +132,20 @@ final class Notifier implements KernelCache {
         return ReplyDelivery.CURRENT.isBound()
                 ? ReplyDelivery.CURRENT.get()::isApplied
                 : () -> true;
+    }
+
+    @Override
+    public void refreshSizeOfLockedFile(int thread) {
+        Supplier<Boolean> refresh =
+                () -> {
+                    KernelSize.refreshLockedFile(thread, buffers.get());
+                    return true;
+                };
+        try {
+            BlockingCalls.awaitAtMost(threads.start(refresh), REFRESH_TIMEOUT_MS);
+        } catch (RejectedExecutionException _) {
+            // The mount has ended.
+        }
     }
 
     private record Expiring(InodeId directory, long sinceNs) {}
