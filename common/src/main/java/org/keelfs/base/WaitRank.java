@@ -16,12 +16,6 @@ public enum WaitRank {
     /** The use of a lease, which keeps the mount from returning it. */
     LEASE,
 
-    /**
-     * The kernel's processing of a truncation that the mount has already carried out. The
-     * truncating program needs only a CPU for that, and the wait ends after one second at most.
-     */
-    KERNEL_REPLY,
-
     /** The lock that keeps fills of the kernel's pages apart from writes that bypass them. */
     PAGES,
 

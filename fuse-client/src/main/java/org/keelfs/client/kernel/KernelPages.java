@@ -59,7 +59,7 @@ public final class KernelPages {
     final AtomicReference<@Nullable BooleanSupplier> truncation = new AtomicReference<>();
 
     /**
-     * The mount is about to change the file's size, and no read can see the new size yet.
+     * Announces a truncation, at the latest just before reads can see the new size.
      *
      * @param isApplied tells whether the kernel has that size too
      */

@@ -106,15 +106,17 @@ public final class TruncateBarrier {
      * kernel has at that moment (filemap_read in mm/filemap.c). With the old size they would get
      * zeros that the file never had.
      *
-     * <p>The caller may use the lease, because the truncation needs no further lease, and the
-     * kernel lowers its size before it waits for the locked page.
+     * <p>The caller must not use the lease, which the truncation may still need. Its locked page is
+     * no obstacle, because the kernel lowers its size before it waits for pages.
+     *
+     * @return whether there was a truncation, so that the caller has to read again
      */
-    public static void awaitKernelSize(Call call, KernelPages pages) {
+    public static boolean awaitKernelSize(Call call, KernelPages pages) {
         BooleanSupplier isApplied = pages.truncation.get();
         if (isApplied == null) {
-            return;
+            return false;
         }
-        call.beforeWait(WaitRank.KERNEL_REPLY);
+        call.beforeWait(WaitRank.OTHER_MOUNT);
         long beganNs = System.nanoTime();
         long pauseNs = POLL_MIN_NS;
         while (!isApplied.getAsBoolean() && System.nanoTime() - beganNs < KERNEL_SIZE_TIMEOUT_NS) {
@@ -125,6 +127,7 @@ public final class TruncateBarrier {
             pauseNs = Math.min(2 * pauseNs, POLL_MAX_NS);
         }
         pages.truncation.compareAndSet(isApplied, null);
+        return true;
     }
 
     /** Waits for the present truncation of this file. Returns false when there is none. */

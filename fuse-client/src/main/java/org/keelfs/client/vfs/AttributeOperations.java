@@ -116,6 +116,7 @@ final class AttributeOperations {
                 call,
                 inode,
                 () -> {
+                    announceTruncation(inode);
                     try (InodeUse use =
                             access.use(call, inode, LeaseMode.WRITE, () -> holdsUpRecall(inode))) {
                         return setSize(call, use, size, change);
@@ -131,6 +132,19 @@ final class AttributeOperations {
     private boolean holdsUpRecall(InodeId inode) {
         FileState state = states.ifPresent(inode);
         return state != null && state.pages.mayExist();
+    }
+
+    /**
+     * Another mount may have shortened the file, and the kernel keeps its old size until this
+     * truncation ends. So a short READ must wait even if it gets the lease first. That is safe for
+     * a file that is open for writing: both then need the same WRITE lease, and both are served
+     * during its recall.
+     */
+    private void announceTruncation(InodeId inode) {
+        if (states.ifPresent(inode) instanceof FileState state
+                && state.handles.isOpenForWriting()) {
+            state.pages.onTruncation(kernel.watchReply());
+        }
     }
 
     private boolean kernelKnowsSize(InodeId inode) {

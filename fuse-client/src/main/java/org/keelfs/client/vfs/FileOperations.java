@@ -39,6 +39,12 @@ final class FileOperations {
     /** A count of filled pages that lets a write go on whatever readers do. */
     private static final int ANY_FILLS = -1;
 
+    /**
+     * The truncations that one READ waits for. A truncation that changes the kernel's size cannot
+     * end before that READ, because it needs the locked page, so a second one is rare.
+     */
+    private static final int TRUNCATION_WAITS_MAX = 2;
+
     private final NamespaceWriter writer;
     private final Leases leases;
     private final FileWriters writers;
@@ -116,9 +122,30 @@ final class FileOperations {
             long offset,
             ByteBuffer target,
             boolean intoPageCache) {
-        if (intoPageCache) {
-            notePage(inode);
+        if (!intoPageCache) {
+            return readOnce(call, inode, handle, offset, target, false);
         }
+        notePage(inode);
+        int wanted = target.remaining();
+        int start = target.position();
+        for (int waits = 0; ; waits++, target.position(start)) {
+            int count = readOnce(call, inode, handle, offset, target, true);
+            FileState state = count < wanted ? states.ifPresent(inode) : null;
+            if (state == null
+                    || waits == TRUNCATION_WAITS_MAX
+                    || !TruncateBarrier.awaitKernelSize(call, state.pages)) {
+                return count;
+            }
+        }
+    }
+
+    private int readOnce(
+            Call call,
+            InodeId inode,
+            long handle,
+            long offset,
+            ByteBuffer target,
+            boolean intoPageCache) {
         for (int start = target.position(); ; target.position(start)) {
             try (InodeUse use = access.use(call, inode, LeaseMode.READ, true)) {
                 locks.check(handle);
@@ -152,18 +179,9 @@ final class FileOperations {
 
     private int fillPages(Call call, InodeUse use, long offset, ByteBuffer target) {
         FileState state = states.ifPresent(use.inode());
-        if (state == null) {
+        try (InodeAccess.Section _ = state == null ? null : access.fillPages(call, state)) {
             return readUnderLease(call, use, offset, target);
         }
-        int wanted = target.remaining();
-        int count;
-        try (InodeAccess.Section _ = access.fillPages(call, state)) {
-            count = readUnderLease(call, use, offset, target);
-        }
-        if (count < wanted) {
-            TruncateBarrier.awaitKernelSize(call, state.pages);
-        }
-        return count;
     }
 
     private int readUnderLease(Call call, InodeUse use, long offset, ByteBuffer target) {
