@@ -184,6 +184,24 @@ final class TwoMountsTest {
                 shell("HOW=" + truncation + "\n" + script).orThrow());
     }
 
+    /**
+     * lseek(2) falls back on the size in the kernel's inode if the kernel discards the reply to its
+     * GETATTR. That race is too rare for a test, so this one looks at that size itself.
+     */
+    @Test
+    void theKernelKnowsTheSizeOfAFileOnceItIsLocked() {
+        String script =
+                """
+                for size in 100 10; do
+                    head -c 50 /dev/zero >$A/locked$size
+                    exec 3<$B/locked$size; stat $B/locked$size >/dev/null
+                    truncate -s $size $A/locked$size
+                    flock 3; stat -L --cached=always -c %s /dev/fd/3
+                done
+                """;
+        assertEquals("100\n10\n", shell(script).orThrow());
+    }
+
     @Test
     void appendsFromBothMountsAtOnceLoseAndMixNothing() {
         String append =
