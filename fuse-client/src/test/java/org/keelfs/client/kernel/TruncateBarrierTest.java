@@ -4,6 +4,7 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import org.junit.jupiter.api.Test;
 import org.keelfs.base.Deadlines;
@@ -41,6 +42,14 @@ class TruncateBarrierTest {
                                     throw new FsException(Errno.EPERM);
                                 }));
         await().ignoreExceptions().until(() -> !truncateBarrier.await(LOOKING, FILE));
+    }
+
+    @Test
+    void aTruncationThatTheKernelNeverAppliesDelaysOnlyOneRead() {
+        var pages = new KernelPages();
+        pages.onTruncation(() -> false);
+        assertTrue(TruncateBarrier.awaitKernelSize(LOOKING, pages));
+        assertFalse(TruncateBarrier.awaitKernelSize(LOOKING, pages));
     }
 
     @Test

@@ -76,7 +76,7 @@ final class TruncationDuringRecallTest {
             Thread thread = Thread.ofPlatform().start(truncation);
             await().until(() -> isWaitingForTheLease(thread));
 
-            int _ = vfs.read(CALL, file, handle, 0, ByteBuffer.allocate(4096), true);
+            int _ = vfs.read(CALL, file, handle, 4096, ByteBuffer.allocate(4096), true);
 
             assertEquals(9, truncation.get(5, SECONDS).attributes().size());
         } finally {
