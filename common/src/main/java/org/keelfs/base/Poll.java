@@ -2,7 +2,6 @@ package org.keelfs.base;
 
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
 
 /**
  * Waits for something that sends no signal. An interrupt ends each wait with an {@link FsException}
@@ -13,21 +12,6 @@ public final class Poll {
     public static final Duration INTERVAL = Duration.ofMillis(100);
 
     private Poll() {}
-
-    /**
-     * Tests a condition at once, and again after each interval. Returns false if it has not held by
-     * the timeout.
-     */
-    public static boolean until(Duration timeout, Duration interval, BooleanSupplier condition) {
-        long beganNs = System.nanoTime();
-        while (!condition.getAsBoolean()) {
-            if (System.nanoTime() - beganNs >= timeout.toNanos()) {
-                return false;
-            }
-            pause(interval);
-        }
-        return true;
-    }
 
     /** Sleeps for this time. */
     public static void pause(Duration time) {
