@@ -1,8 +1,8 @@
 package org.keelfs.it.scene;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.keelfs.it.system.host.VirtualTime.S;
 
 import org.junit.jupiter.api.Tag;
@@ -55,9 +55,9 @@ final class RemovalScenesTest {
         assertEquals(Errno.ESTALE, stat.errno());
     }
 
-    /** The unlink waits for a recall at the server, and the unpin of its victim overtakes it. */
+    /** The unlink waits for a recall at the server when its program is killed. */
     @Scene("programs=0 level=2")
-    void aKilledUnlinkThatIsAppliedMuchLaterLeavesNoPin(Simulation run) {
+    void aKilledUnlinkDoesNotTakeEffectMuchLater(Simulation run) {
         var shell = MountShell.on(run, 1);
         shell.append("file", "x");
         MountShell.on(run, 2).inode("file");
@@ -68,7 +68,6 @@ final class RemovalScenesTest {
             kernel.killWaitingProcesses(0);
             VirtualTime.sleep(20 * S);
         }
-        // The final checks find an inode without a name.
-        assertFalse(MountShell.on(run, 1).exists("file"));
+        assertTrue(MountShell.on(run, 1).exists("file"));
     }
 }

@@ -27,12 +27,11 @@ public record RecallExcuses(ServiceContext context, NodeTable nodes, ServerDisk 
 
     /** See {@link org.keelfs.lease.LeaseEffects#excuses}. */
     boolean hold(Session session, InodeId inode, boolean progressed, long waitedNs) {
-        if (disk.isNearlyExhausted()) {
-            return true; // This server may be holding back the commands that must precede the
-                         // return.
+        boolean trusted = !session.rights().isLimited() || waitedNs < LIMITED_NS_MAX;
+        if (trusted && disk.holdsBack(session.id())) {
+            return true; // Its queue must precede the return.
         }
-        boolean believed =
-                progressed && (!session.rights().isLimited() || waitedNs < LIMITED_NS_MAX);
+        boolean believed = progressed && trusted;
         return context.log()
                 .read(
                         tables ->

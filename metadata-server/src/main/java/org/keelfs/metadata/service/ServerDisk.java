@@ -4,7 +4,10 @@ import java.io.IOException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import org.keelfs.base.ThrottledLog;
+import org.keelfs.model.SessionId;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -17,6 +20,7 @@ public final class ServerDisk {
     private static final int LAST_SHARE = 4;
 
     private final ThrottledLog limited = new ThrottledLog(LOG::warn);
+    private final Set<Long> heldBack = ConcurrentHashMap.newKeySet();
     private final FileStore disk;
     private final long totalBytes;
     private final long reserveBytes;
@@ -50,19 +54,32 @@ public final class ServerDisk {
      * lose them. The reserve takes what mounts decided before they learned that the disk is full.
      */
     boolean holdsBack(SubmitRequest batch) {
-        return batch.getCommandsList().stream()
-                        .anyMatch(
-                                c ->
-                                        c.hasCreate()
-                                                || c.hasLink()
-                                                || c.hasSetXattr()
-                                                || c.hasClone())
-                && isNearlyExhausted();
+        boolean waits =
+                batch.getCommandsList().stream()
+                                .anyMatch(
+                                        c ->
+                                                c.hasCreate()
+                                                        || c.hasLink()
+                                                        || c.hasSetXattr()
+                                                        || c.hasClone())
+                        && isNearlyExhausted();
+        if (waits) {
+            heldBack.add(batch.getSession());
+        }
+        return waits;
     }
 
-    /** Whether so little of the reserve is left that some batches have to wait. */
-    boolean isNearlyExhausted() {
-        return usableBytes() < reserveBytes / LAST_SHARE;
+    /** Whether a batch of this session has had to wait, and would still have to. */
+    boolean holdsBack(SessionId session) {
+        return heldBack.contains(session.value()) && isNearlyExhausted();
+    }
+
+    private boolean isNearlyExhausted() {
+        boolean exhausted = usableBytes() < reserveBytes / LAST_SHARE;
+        if (!exhausted) {
+            heldBack.clear();
+        }
+        return exhausted;
     }
 
     private long usableBytes() {

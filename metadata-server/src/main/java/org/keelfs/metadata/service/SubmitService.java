@@ -176,10 +176,14 @@ public final class SubmitService {
                 rpc.fail(RpcStatus.REFUSED, "another batch has this sequence number");
                 return;
             }
-            RpcRequest before = earlier.rpc;
-            earlier.rpc = rpc;
-            before.fail(RpcStatus.CANCELLED, "sent again");
-            return;
+            // If the mount has given up, it need not wait for recalls. Whichever of the two batches
+            // is applied first records the answers for both.
+            if (request.getCancelledCount() < request.getCommandsCount()) {
+                RpcRequest before = earlier.rpc;
+                earlier.rpc = rpc;
+                before.fail(RpcStatus.CANCELLED, "sent again");
+                return;
+            }
         }
         if (request.getCommandsList().stream().anyMatch(c -> c.getCreate().getOpen())) {
             leases.requireRoom();
