@@ -75,4 +75,20 @@ public record Deadlines(long timeoutMs, TransferProgress progress) {
             }
         }
     }
+
+    /**
+     * Waits for the end of another thread's work, within the time limit of an operation.
+     *
+     * @param what names the work in the error
+     * @throws FsException EINTR if the thread is interrupted, EIO at the deadline
+     */
+    public void awaitEnd(Future<?> work, String what) {
+        try {
+            var _ = get(work, next());
+        } catch (InterruptedException e) {
+            throw new FsException(Errno.EINTR, "interrupted waiting for " + what);
+        } catch (ExecutionException | TimeoutException e) {
+            throw new FsException(Errno.EIO, what + " takes too long", e);
+        }
+    }
 }

@@ -9,6 +9,7 @@ import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.namespace.CloneCommand;
 import org.keelfs.namespace.IssuedCommand;
+import org.keelfs.namespace.LinkCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.NamespaceReads;
 import org.keelfs.namespace.Origin;
@@ -39,8 +40,8 @@ public final class QuotaCheck {
     }
 
     /**
-     * Returns the command, marked with EDQUOT if it asks for the check and would exceed a quota.
-     * Any other error of the command takes precedence.
+     * Returns the command, marked with EDQUOT if it asks for the check and would exceed a quota. An
+     * error of the command's own check takes precedence.
      */
     public static IssuedCommand screen(Tables tables, IssuedCommand issued, Origin origin) {
         if (!issued.checksQuota()
@@ -64,6 +65,7 @@ public final class QuotaCheck {
             case SetAttributesCommand c ->
                     (c.size() == null || sizeFits(row(c.inode()), c.size())) && ownersFit(c);
             case RenameCommand c -> renameFits(c.check(tables, origin), c.flags());
+            case LinkCommand c -> moveFits(row(c.inode()), c.inode(), c.parent(), null);
             default -> true;
         };
     }
@@ -92,21 +94,24 @@ public final class QuotaCheck {
     }
 
     private boolean renameFits(RenameCommand.Plan plan, int flags) {
+        InodeId from = plan.oldParent().id();
+        InodeId to = plan.newParent().id();
         InodeRow source = plan.source().inode();
         InodeRow target = plan.target() == null ? null : plan.target().inode();
-        return moveFits(source, plan.oldParent(), plan.newParent(), target)
+        return moveFits(source, from, to, target)
                 && (target == null
                         || flags != RenameCommand.EXCHANGE
-                        || moveFits(target, plan.newParent(), plan.oldParent(), source));
+                        || moveFits(target, to, from, source));
     }
 
     /**
+     * @param from its directory, or the file itself
      * @param replaced loses its name in the new directory, or null
      */
     private boolean moveFits(
-            InodeRow moved, InodeRow from, InodeRow to, @Nullable InodeRow replaced) {
-        List<QuotaUse> gained = new ArrayList<>(search.above(to.id()));
-        gained.removeAll(search.above(from.id()));
+            InodeRow moved, InodeId from, InodeId to, @Nullable InodeRow replaced) {
+        List<QuotaUse> gained = new ArrayList<>(search.above(to));
+        gained.removeAll(search.above(from));
         boolean frees =
                 replaced != null
                         && (replaced.isDirectory() || replaced.attributes().linkCount() == 1);

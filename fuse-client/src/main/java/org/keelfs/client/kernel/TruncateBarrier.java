@@ -2,9 +2,7 @@ package org.keelfs.client.kernel;
 
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
@@ -143,12 +141,7 @@ public final class TruncateBarrier {
             return false;
         }
         call.beforeWait(WaitRank.OTHER_MOUNT);
-        try {
-            return deadlines.get(other.ended, deadlines.next());
-        } catch (InterruptedException e) {
-            throw new FsException(Errno.EINTR, "interrupted waiting for " + inode);
-        } catch (ExecutionException | TimeoutException e) {
-            throw new FsException(Errno.EIO, inode + ": its truncation takes too long", e);
-        }
+        deadlines.awaitEnd(other.ended, "the truncation of " + inode);
+        return true;
     }
 }

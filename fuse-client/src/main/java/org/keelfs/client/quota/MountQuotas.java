@@ -87,7 +87,7 @@ public final class MountQuotas {
         long blocks = Usage.blocksOf(size) - Usage.blocksOf(file.size());
         return blocks <= 0 || !file.isRegular()
                 ? Reservation.none()
-                : rooms.reserve(call, searchOf(call, file), new Usage(blocks, 0));
+                : rooms.reserveGrowth(call, searchOf(call, file), new Usage(blocks, 0));
     }
 
     private QuotaReservations.Search searchOf(Call call, Attributes file) {

@@ -268,14 +268,21 @@ final class QuotaLedger {
                 && amount.files() <= Math.max(0, left.files());
     }
 
+    /** Ends a reservation, and adds nothing. */
+    synchronized void release(List<Room> all, Usage amount) {
+        all.forEach(room -> room.reserved = room.reserved.minus(amount));
+    }
+
     /**
-     * Ends a reservation. Returns whether half of an allowance is used, so that the mount should
+     * A call has ended. Returns whether half of an allowance is used, so that the mount should
      * send.
+     *
+     * @param reserved the part of the amount that the call still has reserved
      */
-    synchronized boolean onEnded(List<Room> all, Usage amount, boolean isAdded) {
+    synchronized boolean onEnded(List<Room> all, Usage reserved, Usage amount, boolean isAdded) {
+        release(all, reserved);
         boolean due = false;
         for (Room room : all) {
-            room.reserved = room.reserved.minus(amount);
             room.added = isAdded ? room.added.plus(amount) : room.added;
             Usage wanted = room.limited(amount);
             Usage uncounted = room.uncounted();

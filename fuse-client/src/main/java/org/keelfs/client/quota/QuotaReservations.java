@@ -1,7 +1,11 @@
 package org.keelfs.client.quota;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -39,6 +43,10 @@ final class QuotaReservations {
     private final MetadataSession session;
     private final UnsentUsage unsent;
     private final Function<InodeId, String> paths;
+
+    /** The ends of the large calls that are making files longer. */
+    private final Set<CompletableFuture<Void>> growing = ConcurrentHashMap.newKeySet();
+
     private final AtomicBoolean sendingAhead = new AtomicBoolean();
 
     /** The inode that this mount has last moved to other quotas, or null. */
@@ -121,8 +129,17 @@ final class QuotaReservations {
         return path.startsWith("/") ? path : account.describe();
     }
 
-    /** Reserves the amount, or throws EDQUOT. */
+    /** Reserves the amount for a call that may wait for other mounts, or throws EDQUOT. */
     Reservation reserve(Call call, Search search, Usage amount) {
+        return reserve(call, search, amount, false);
+    }
+
+    /** Reserves the amount for a call that uses its file's WRITE lease, or throws EDQUOT. */
+    Reservation reserveGrowth(Call call, Search search, Usage amount) {
+        return reserve(call, search, amount, true);
+    }
+
+    private Reservation reserve(Call call, Search search, Usage amount, boolean isGrowth) {
         ledger.onWanted(amount);
         boolean isLarge = QuotaLedger.isLarge(amount) && !search.rooms(false).isEmpty();
         if (isLarge) {
@@ -137,24 +154,62 @@ final class QuotaReservations {
                 return Reservation.none();
             }
             if (ledger.tryReserve(rooms, amount, round < ROUNDS_MAX)) {
-                return new Reservation(used -> onEnded(search, rooms, amount, used), isLarge);
+                return isLarge
+                        ? ofLargeCall(search, rooms, amount, isGrowth)
+                        : new Reservation(
+                                used -> onEnded(search, rooms, amount, amount, used), false);
             }
-            call.beforeWait(WaitRank.SERVER);
+            call.beforeWait(WaitRank.FILE);
+            var unfinished = new ArrayList<>(growing);
             Room lacking = ledger.lacking(rooms, amount);
+            boolean lacks = lacking != null && ledger.surelyLacks(lacking, amount);
+            unfinished.addAll(growing);
             if (lacking != null
                     && hasFreed
-                    && (round >= ROUNDS_MAX || ledger.surelyLacks(lacking, amount))) {
+                    && (round >= ROUNDS_MAX || (lacks && unfinished.isEmpty()))) {
                 throw new FsException(
                         Errno.EDQUOT, "the quota of " + describe(lacking.account) + " is exceeded");
             }
+            unfinished.forEach(this::await);
             hasFreed = lacking != null;
             send(amount.blocks() > 0 && ledger.hasUnsentBlocks(rooms), hasFreed);
         }
     }
 
+    /**
+     * The server counts a large call before the call ends, so a reservation would count it twice
+     * meanwhile. Other calls therefore wait for the end of a growth before they get EDQUOT. They
+     * cannot wait for a chown or a rename, which may be waiting for another mount, so these reserve
+     * nothing, and rely on the server's check.
+     */
+    private Reservation ofLargeCall(
+            Search search, List<Room> rooms, Usage amount, boolean isGrowth) {
+        if (!isGrowth) {
+            ledger.release(rooms, amount);
+            return new Reservation(used -> onEnded(search, rooms, Usage.ZERO, amount, used), true);
+        }
+        var ended = new CompletableFuture<Void>();
+        growing.add(ended);
+        return new Reservation(
+                used -> {
+                    try {
+                        onEnded(search, rooms, amount, amount, used);
+                    } finally {
+                        growing.remove(ended);
+                        ended.complete(null);
+                    }
+                },
+                true);
+    }
+
+    private void await(CompletableFuture<Void> ended) {
+        session.deadlines().awaitEnd(ended, "a large call under a quota");
+    }
+
     /** Sends in the background before the allowance is used up, so that programs seldom wait. */
-    private void onEnded(Search search, List<Room> rooms, Usage amount, boolean used) {
-        if (ledger.onEnded(rooms, amount, used)
+    private void onEnded(
+            Search search, List<Room> rooms, Usage reserved, Usage amount, boolean used) {
+        if (ledger.onEnded(rooms, reserved, amount, used)
                 && !session.isClosed()
                 && sendingAhead.compareAndSet(false, true)) {
             session.execute(

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
+import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.WaitRank;
@@ -52,6 +53,7 @@ final class AttributeOperations {
     private final InodeAccess access;
     private final MountQuotas quotas;
     private final Clock clock;
+    private final Deadlines deadlines;
     private final InodeReader reader;
     private final WriteBacks writeBacks;
     private final LockOperations locks;
@@ -80,10 +82,11 @@ final class AttributeOperations {
         this.access = parts.access();
         this.quotas = parts.quotas();
         this.clock = clock;
+        this.deadlines = parts.leases().deadlines();
         this.reader = parts.reader();
         this.writeBacks = writeBacks;
         this.chunkBytes = chunkBytes;
-        this.truncateBarrier = new TruncateBarrier(parts.leases().deadlines());
+        this.truncateBarrier = new TruncateBarrier(deadlines);
     }
 
     /** Attributes for the answer to GETATTR. */
@@ -256,7 +259,7 @@ final class AttributeOperations {
             }
             state.close();
             call.beforeWait(WaitRank.OTHER_MOUNT);
-            earlier.join();
+            deadlines.awaitEnd(earlier, "an access time");
         }
     }
 

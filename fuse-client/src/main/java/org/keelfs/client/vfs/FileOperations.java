@@ -405,9 +405,15 @@ final class FileOperations {
 
     /** Lets the server extend a locked file to this size, if the growth needs its check. */
     void extendIfLarge(Call call, FileState state, long size, Reservation quota) {
-        if (quota.needsServer() && size > state.owned().size()) {
-            writeBacks.extend(call, state, size, clock.wallNs());
-            quota.use();
+        OwnedFile file = state.owned();
+        if (quota.needsServer() && size > file.size()) {
+            try {
+                writeBacks.extend(call, state, size, clock.wallNs());
+            } finally {
+                if (file.size() == size) {
+                    quota.use(); // The file stays longer even if the call fails from here on.
+                }
+            }
         }
     }
 

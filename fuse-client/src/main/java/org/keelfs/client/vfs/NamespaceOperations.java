@@ -474,18 +474,19 @@ final class NamespaceOperations {
     Entry link(Call call, InodeId inode, InodeId parent, Name name) {
         try (Reservation forName = quotas.newName(call, inode);
                 Reservation room = quotas.link(call, inode, parent)) {
-            Entry linked = addName(call, inode, parent, name);
+            Entry linked = addName(call, inode, parent, name, room.needsServer());
             forName.use();
             room.use();
             return linked;
         }
     }
 
-    private Entry addName(Call call, InodeId inode, InodeId parent, Name name) {
+    private Entry addName(
+            Call call, InodeId inode, InodeId parent, Name name, boolean needsServer) {
         checkLength(name);
         IssuedCommand command = writer.issue(call.caller(), new LinkCommand(inode, parent, name));
         CommandOutcome local =
-                delegation.beforeChange(call, parent, parent)
+                !needsServer && delegation.beforeChange(call, parent, parent)
                         ? writer.tryLocal(call.job(), command)
                         : null;
         if (local != null) {
@@ -493,7 +494,8 @@ final class NamespaceOperations {
         }
         call.beforeWait(WaitRank.OTHER_MOUNT);
         try (DirectoryChange change = beginChange(parent, inode)) {
-            CommandOutcome done = change.submit(call.job(), List.of(command));
+            CommandOutcome done =
+                    change.submit(call.job(), List.of(command.checkingQuota(needsServer)));
             Attributes attributes = done.inodeOrThrow();
             change.put(name, new Child(inode, attributes.type(), done.entryPosition()));
             return entry(parent, name, reader.overlay(attributes));

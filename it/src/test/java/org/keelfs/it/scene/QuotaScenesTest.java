@@ -11,6 +11,7 @@ import org.junit.jupiter.api.Tag;
 import org.keelfs.client.api.AttributeChange;
 import org.keelfs.it.cluster.Tags;
 import org.keelfs.it.system.Simulation;
+import org.keelfs.it.system.host.VirtualTime;
 import org.keelfs.it.system.kernel.Descriptor;
 import org.keelfs.it.system.kernel.FailedCall;
 import org.keelfs.it.system.kernel.UserProcess;
@@ -30,6 +31,7 @@ final class QuotaScenesTest {
         CLONE,
         RENAME,
         RENAME_TREE,
+        LINK,
         CHOWN
     }
 
@@ -66,7 +68,9 @@ final class QuotaScenesTest {
             shell.process().fsyncDirectory(shell.mkdir(kind.name()));
             String holder = kind == LargeCall.CHOWN ? "--user 1001" : "/" + kind;
             run.cluster().require("quota set " + holder + " --size 400M");
-            List<Runnable> calls = List.of(prepare(run, 1, kind), prepare(run, 2, kind));
+            var shells = List.of(MountShell.on(run, 1), MountShell.on(run, 2));
+            List<Runnable> calls =
+                    List.of(prepare(shells.get(0), 1, kind), prepare(shells.get(1), 2, kind));
             List<String> results = new ArrayList<>();
             List<Thread> threads =
                     calls.stream()
@@ -79,6 +83,25 @@ final class QuotaScenesTest {
                 thread.join();
             }
             assertEquals(List.of("EDQUOT", "ok"), results.stream().sorted().toList(), kind::name);
+            shells.forEach(
+                    each -> List.copyOf(each.process().descriptors()).forEach(Descriptor::close));
+        }
+    }
+
+    /** The second call asks for the usage when the server has counted the first one already. */
+    @Scene("programs=0 sync-us=2000")
+    void largeCallsOfOneHostGetAllTheHeadroom(Simulation run) throws InterruptedException {
+        run.cluster().require("quota set / --size 700M");
+        try (Descriptor first = MountShell.on(run, 1).open("a");
+                Descriptor second = MountShell.on(run, 1).open("b")) {
+            for (int delay = 0; delay < 20; delay++) {
+                Thread other = Thread.startVirtualThread(() -> first.truncate(LARGE));
+                VirtualTime.sleep(delay * MS / 2);
+                second.truncate(LARGE);
+                other.join();
+                first.truncate(0);
+                second.truncate(0);
+            }
         }
     }
 
@@ -105,8 +128,7 @@ final class QuotaScenesTest {
         }
     }
 
-    private static Runnable prepare(Simulation run, int mount, LargeCall kind) {
-        var shell = MountShell.on(run, mount);
+    private static Runnable prepare(MountShell shell, int mount, LargeCall kind) {
         String own = kind + "-of-" + mount;
         InodeId outside = shell.mkdir(own);
         InodeId limited = shell.inode(kind.name());
@@ -126,6 +148,12 @@ final class QuotaScenesTest {
             case CLONE -> () -> file.copyFrom(large, 0, 0, (int) LARGE);
             case RENAME -> () -> process.rename(tree, Name.of("large"), limited, moved, 0);
             case RENAME_TREE -> () -> process.rename(outside, Name.of("tree"), limited, moved, 0);
+            case LINK -> {
+                Descriptor unnamed = process.createUnnamed(outside);
+                unnamed.truncate(LARGE);
+                unnamed.fsync(false);
+                yield () -> process.link(unnamed.inode(), limited, moved);
+            }
             case CHOWN -> () -> chown(shell, large.inode(), 1001);
         };
     }
