@@ -18,7 +18,6 @@ import org.keelfs.client.cache.NameFilter;
 import org.keelfs.client.cache.PrefetchWindow.Batch;
 import org.keelfs.client.inode.DirectoryPage;
 import org.keelfs.client.inode.FileState;
-import org.keelfs.client.inode.FileStates;
 import org.keelfs.client.inode.Handles;
 import org.keelfs.client.inode.Handles.FileHandle;
 import org.keelfs.client.inode.InodeAccess;
@@ -65,7 +64,7 @@ public final class DirectoryOperations {
 
     private final Leases leases;
     private final MetadataCache cache;
-    private final FileStates states;
+
     private final NamespaceClient namespace;
     private final Handles handles;
     private final KernelNames kernelNames;
@@ -76,7 +75,6 @@ public final class DirectoryOperations {
     public DirectoryOperations(
             Leases leases,
             MetadataCache cache,
-            FileStates states,
             NamespaceClient namespace,
             Handles handles,
             KernelNames kernelNames,
@@ -85,7 +83,7 @@ public final class DirectoryOperations {
             InodeAccess access) {
         this.leases = leases;
         this.cache = cache;
-        this.states = states;
+
         this.namespace = namespace;
         this.handles = handles;
         this.kernelNames = kernelNames;

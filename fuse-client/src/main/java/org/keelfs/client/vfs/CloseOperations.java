@@ -7,7 +7,6 @@ import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.data.FileData;
 import org.keelfs.client.inode.FileState;
-import org.keelfs.client.inode.FileStates;
 import org.keelfs.client.inode.Handles;
 import org.keelfs.client.inode.Handles.FileHandle;
 import org.keelfs.client.inode.InodeAccess;
@@ -19,7 +18,7 @@ import org.keelfs.model.InodeId;
 final class CloseOperations {
     private final Leases leases;
     private final FileData data;
-    private final FileStates states;
+
     private final InodeAccess access;
     private final Handles handles;
     private final UnlinkGrace kept;
@@ -35,7 +34,7 @@ final class CloseOperations {
         this.writeBack = writeBack;
         this.leases = parts.leases();
         this.data = parts.data();
-        this.states = parts.states();
+
         this.access = parts.access();
         this.handles = handles;
         this.kept = kept;

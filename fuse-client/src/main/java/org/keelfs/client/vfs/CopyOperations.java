@@ -117,7 +117,9 @@ final class CopyOperations {
      */
     void cloneFile(Call call, InodeId source, InodeId target) {
         try (BothInodes both = access.useBoth(call, source, target, CopyOperations::modeFor)) {
-            FsException.require(both != null, Errno.EBUSY, "other hosts use it: try again later");
+            if (both == null) {
+                throw new FsException(Errno.EBUSY, "other hosts use it: try again later");
+            }
             long size = both.source().attributes(call).size();
             for (Frozen part : freeze(source, size)) {
                 long from = part.first * chunkBytes;

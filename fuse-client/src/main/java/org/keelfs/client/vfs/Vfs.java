@@ -159,7 +159,7 @@ public final class Vfs implements FileSystem {
                 new AttributeOperations(parts, clock, sizes, locks, freeSpace, kernel, chunkBytes);
         this.directories =
                 new DirectoryOperations(
-                        leases, cache, states, meta, handles, kernelNames, moved, reader, access);
+                        leases, cache, meta, handles, kernelNames, moved, reader, access);
         this.handlePrefetcher = new HandlePrefetcher(leases, handles, reader);
         this.ahead =
                 new DirectoryPrefetcher(
