@@ -28,6 +28,11 @@ public interface BatchSource {
         return false;
     }
 
-    /** That repetition has its reply, or the session is over. */
+    /** Whether the batch is being repeated only to learn its outcome. */
+    default boolean isGivenUp() {
+        return false;
+    }
+
+    /** That repetition has its reply or a final refusal, or the session is over. */
     default void onSettled() {}
 }

@@ -355,6 +355,11 @@ public final class MetadataSession implements AutoCloseable {
                     onSessionGone(in.id);
                     return null;
                 }
+                if (commands.isGivenUp() && !Answers.isRetryable(e.status())) {
+                    // No repetition will get another reply, and no caller is waiting for one.
+                    in.commands.end(first);
+                    return null;
+                }
                 mayBeDone |= e.status() != RpcStatus.BUSY;
                 if (!mayBeDone && (System.nanoTime() - beganNs) / 1_000_000 > refusedMaxMs) {
                     in.commands.end(first);

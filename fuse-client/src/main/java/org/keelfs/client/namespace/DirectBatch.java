@@ -85,7 +85,8 @@ final class DirectBatch implements BatchSource {
         return givenUp;
     }
 
-    boolean isGivenUp() {
+    @Override
+    public boolean isGivenUp() {
         return givenUp;
     }
 
