@@ -33,7 +33,18 @@ public interface FileSystem {
     /** The kernel drops {@code lookups} references to the inode. Never waits, never fails. */
     void forget(InodeId inode, long lookups);
 
-    AttributesAnswer getAttributes(Call call, InodeId inode);
+    /** The attributes that stat(2) shows. */
+    default AttributesAnswer getAttributes(Call call, InodeId inode) {
+        return getAttributes(call, inode, false);
+    }
+
+    /**
+     * The attributes of an inode.
+     *
+     * @param forSize whether the kernel asks in order to update its own size of an open file, as it
+     *     does for lseek(2) and cached reads (FUSE_GETATTR_FH)
+     */
+    AttributesAnswer getAttributes(Call call, InodeId inode, boolean forSize);
 
     AttributesAnswer setAttributes(Call call, InodeId inode, AttributeChange change);
 

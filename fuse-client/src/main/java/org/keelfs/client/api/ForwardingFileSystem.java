@@ -46,8 +46,8 @@ public abstract class ForwardingFileSystem implements FileSystem {
     }
 
     @Override
-    public AttributesAnswer getAttributes(Call call, InodeId inode) {
-        return inner.getAttributes(admit(call), in(inode));
+    public AttributesAnswer getAttributes(Call call, InodeId inode, boolean forSize) {
+        return inner.getAttributes(admit(call), in(inode), forSize);
     }
 
     @Override

@@ -47,8 +47,9 @@ public record SystemCall(String registers) {
                     ? Set.of(78, 217, 91, 93, 190, 193, 196, 199, 16, 49)
                     : Set.of(61, 52, 55, 7, 10, 13, 16, 29, 200);
 
-    /** fcntl and flock. */
-    private static final Set<Integer> LOCKS = IS_X86 ? Set.of(72, 73) : Set.of(25, 32);
+    /** lseek, read, pread64, readv, preadv and preadv2. */
+    private static final Set<Integer> READS =
+            IS_X86 ? Set.of(8, 0, 17, 19, 295, 327) : Set.of(62, 63, 67, 65, 69, 286);
 
     /** Without a path this is futimens(3). */
     private static final int UTIMENSAT = IS_X86 ? 280 : 88;
@@ -90,9 +91,9 @@ public record SystemCall(String registers) {
         return RENAMES.contains(number());
     }
 
-    /** The descriptor that was passed to fcntl(2) or flock(2); empty for any other call. */
-    public OptionalInt lockedDescriptor() {
-        if (!LOCKS.contains(number())) {
+    /** The descriptor that was passed to lseek(2) or a variant of read(2); else empty. */
+    public OptionalInt readDescriptor() {
+        if (!READS.contains(number())) {
             return OptionalInt.empty();
         }
         String register = registers.split(" ", FIELDS)[1].substring("0x".length());

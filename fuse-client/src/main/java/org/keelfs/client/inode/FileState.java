@@ -10,6 +10,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.LockOrder;
 import org.keelfs.base.RankedLock;
 import org.keelfs.base.WaitRank;
+import org.keelfs.client.kernel.KernelAttributes;
 import org.keelfs.client.kernel.KernelPages;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
@@ -25,6 +26,7 @@ public final class FileState implements AutoCloseable {
     final RankedLock lock;
     public final OpenHandles handles = new OpenHandles();
     public final KernelPages pages = new KernelPages();
+    public final KernelAttributes inKernel = new KernelAttributes(pages);
     public final WriteErrors errors = new WriteErrors();
 
     /**

@@ -112,6 +112,11 @@ public final class KernelPages {
         return mapped || cachedHandles > 0;
     }
 
+    /** Whether more than one handle uses the kernel's pages. */
+    boolean haveSeveralHandles() {
+        return cachedHandles > 1;
+    }
+
     /** Number of fills that have begun. */
     public long fills() {
         return fills.get();

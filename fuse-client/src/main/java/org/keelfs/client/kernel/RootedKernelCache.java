@@ -54,9 +54,9 @@ public record RootedKernelCache(KernelCache kernel, UnaryOperator<InodeId> nodei
     }
 
     @Override
-    public void refreshSizeOfLockedFile(int thread) {
+    public boolean refreshAttributes(int thread) {
         LockOrder.beforeWait(WaitRank.OTHER_MOUNT);
-        kernel.refreshSizeOfLockedFile(thread);
+        return kernel.refreshAttributes(thread);
     }
 
     @Override

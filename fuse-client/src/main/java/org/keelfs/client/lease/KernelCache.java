@@ -59,11 +59,15 @@ public interface KernelCache {
     }
 
     /**
-     * Makes the kernel learn the current size of the file that a thread is locking. The kernel asks
-     * for it with GETATTR, so the caller must not use a lease. Waits for one second at most, and
-     * ignores interrupts.
+     * Makes the kernel learn the current attributes of the file that a thread is reading or seeking
+     * in. The kernel asks for them with GETATTR, so the caller must not use a lease. Waits for one
+     * second at most, and ignores interrupts.
+     *
+     * @return whether the kernel is known to have the file's size, mode, owner and group
      */
-    default void refreshSizeOfLockedFile(int thread) {}
+    default boolean refreshAttributes(int thread) {
+        return false;
+    }
 
     /** Whether programs can map a handle that goes past the cache, with MAP_SHARED (Linux 6.6). */
     default boolean mapsDirectHandles() {

@@ -59,8 +59,8 @@ final class SubtreeFileSystem extends ForwardingFileSystem {
     }
 
     @Override
-    public AttributesAnswer getAttributes(Call call, InodeId inode) {
-        return out(super.getAttributes(call, inode));
+    public AttributesAnswer getAttributes(Call call, InodeId inode, boolean forSize) {
+        return out(super.getAttributes(call, inode, forSize));
     }
 
     @Override

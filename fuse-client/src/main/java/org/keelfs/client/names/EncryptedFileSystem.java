@@ -269,8 +269,8 @@ public final class EncryptedFileSystem extends ForwardingFileSystem {
     }
 
     @Override
-    public AttributesAnswer getAttributes(Call call, InodeId inode) {
-        AttributesAnswer answer = inner.getAttributes(call, inode);
+    public AttributesAnswer getAttributes(Call call, InodeId inode, boolean forSize) {
+        AttributesAnswer answer = inner.getAttributes(call, inode, forSize);
         return inode.isSnapshotDirectory() ? answer : shown(answer);
     }
 

@@ -119,8 +119,8 @@ public final class IdMappedFileSystem extends ForwardingFileSystem {
     }
 
     @Override
-    public AttributesAnswer getAttributes(Call call, InodeId inode) {
-        return swapped(inner.getAttributes(call, inode));
+    public AttributesAnswer getAttributes(Call call, InodeId inode, boolean forSize) {
+        return swapped(inner.getAttributes(call, inode, forSize));
     }
 
     @Override

@@ -4,7 +4,6 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
-import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.WaitRank;
@@ -20,8 +19,10 @@ import org.keelfs.client.inode.InodeUse;
 import org.keelfs.client.inode.OwnedFile;
 import org.keelfs.client.inode.Unsent;
 import org.keelfs.client.inode.WriteBacks;
+import org.keelfs.client.kernel.KernelAttributes;
 import org.keelfs.client.kernel.TruncateBarrier;
 import org.keelfs.client.lease.KernelCache;
+import org.keelfs.client.lease.Leases;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.client.quota.MountQuotas;
 import org.keelfs.client.quota.Reservation;
@@ -53,7 +54,7 @@ final class AttributeOperations {
     private final InodeAccess access;
     private final MountQuotas quotas;
     private final Clock clock;
-    private final Deadlines deadlines;
+    private final Leases leases;
     private final InodeReader reader;
     private final WriteBacks writeBacks;
     private final LockOperations locks;
@@ -82,15 +83,22 @@ final class AttributeOperations {
         this.access = parts.access();
         this.quotas = parts.quotas();
         this.clock = clock;
-        this.deadlines = parts.leases().deadlines();
+        this.leases = parts.leases();
         this.reader = parts.reader();
         this.writeBacks = writeBacks;
         this.chunkBytes = chunkBytes;
-        this.truncateBarrier = new TruncateBarrier(deadlines);
+        this.truncateBarrier = new TruncateBarrier(leases.deadlines());
     }
 
-    /** Attributes for the answer to GETATTR. */
-    Attributes get(Call call, InodeId inode) {
+    /** Attributes for the answer to GETATTR. See {@link KernelAttributes#forReply}. */
+    Attributes get(Call call, InodeId inode, boolean forSize) {
+        return states.ifPresent(inode) instanceof FileState state && state.handles.isOpen()
+                ? state.inKernel.forReply(
+                        call, kernel, forSize, () -> get(call, inode), () -> leases.watch(inode))
+                : get(call, inode);
+    }
+
+    private Attributes get(Call call, InodeId inode) {
         Attributes now = reader.attributes(call, inode);
         return truncateBarrier.await(call, inode) ? reader.attributes(call, inode) : now;
     }
@@ -259,7 +267,7 @@ final class AttributeOperations {
             }
             state.close();
             call.beforeWait(WaitRank.OTHER_MOUNT);
-            deadlines.awaitEnd(earlier, "an access time");
+            leases.deadlines().awaitEnd(earlier, "an access time");
         }
     }
 

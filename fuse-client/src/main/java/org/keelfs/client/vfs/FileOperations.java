@@ -85,7 +85,7 @@ final class FileOperations {
         this.writeBacks = writeBacks;
         this.locks = locks;
         this.freeSpace = freeSpace;
-        this.xattrs = new XattrOperations(writer, cache, parts.reader(), quotas);
+        this.xattrs = new XattrOperations(parts);
     }
 
     /** The kernel reads or writes a page. Without a cached handle the file must be mapped. */
@@ -393,7 +393,13 @@ final class FileOperations {
                     requireChunks(call, state, at, source.remaining());
                 }
                 extendIfLarge(call, state, at, quota);
+                boolean grows = at + source.remaining() > state.owned().size();
                 writeLocked(call, state, at, source, write.killSuidGid());
+                if (at != write.offset()) {
+                    state.inKernel.onOutdated();
+                } else if (grows && stateOfDirect(handle) == null) {
+                    state.inKernel.onCachedAppend(state.owned().mtimeNs());
+                }
                 state.writeRefused = false;
             } catch (FsException e) {
                 state.writeRefused = e.errno() == Errno.ENOSPC;

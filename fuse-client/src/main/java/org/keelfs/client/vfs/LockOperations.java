@@ -5,7 +5,6 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileLock;
-import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.lock.FileLocks;
 import org.keelfs.client.lock.LockWant;
 import org.keelfs.client.namespace.NamespaceWriter;
@@ -21,10 +20,8 @@ final class LockOperations {
 
     private final FileLocks locks;
     private final NamespaceWriter names;
-    private final KernelCache kernel;
 
-    LockOperations(FileLocks locks, NamespaceWriter names, KernelCache kernel) {
-        this.kernel = kernel;
+    LockOperations(FileLocks locks, NamespaceWriter names) {
         this.locks = locks;
         this.names = names;
     }
@@ -60,12 +57,6 @@ final class LockOperations {
         if (!locks.tryLock(want)) {
             beforeAsking(call, inode);
             locks.lock(want);
-            if (lock.end() == Long.MAX_VALUE) {
-                // The previous holder may have changed the size on another host, and the program
-                // may now seek to the end and write there. A lock on a fixed range, as databases
-                // take it, does not protect the size.
-                kernel.refreshSizeOfLockedFile(call.pid());
-            }
         }
     }
 

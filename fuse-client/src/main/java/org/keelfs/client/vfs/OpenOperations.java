@@ -146,9 +146,17 @@ final class OpenOperations {
         Opened opened = addHandle(call, state, flags, leases.isContended(state.inode));
         boolean reads = (flags & OpenFlags.ACCESS_MASK) != OpenFlags.WRITE_ONLY;
 
+        if (!reads || !accessTimes.isDue(attributes, flags)) {
+            return opened;
+        }
+        if (state.inKernel.isGrowingBesideReaders(attributes)) {
+            // Dropping the pages now could give a reader zeros, so the open counts as the access.
+            accessTimes.onRead(call, state.inode, opened.handle());
+            return opened;
+        }
         // The kernel drops its pages, so that the next read reaches this mount and changes the
         // access time. This happens once for each change of the file, and once a day.
-        return reads && accessTimes.isDue(attributes, flags) ? opened.withoutCache() : opened;
+        return opened.withoutCache();
     }
 
     /**
@@ -168,6 +176,9 @@ final class OpenOperations {
                         : state.pages.areWrittenPast();
         boolean direct = contended || past;
         boolean cached = !direct && !noCache;
+        if (!state.handles.isOpen()) {
+            state.inKernel.onFirstOpen(contended ? () -> false : leases.watch(state.inode));
+        }
         state.onOpen(writes, cached);
         var handle =
                 new FileHandle(state.inode, call.job(), flags, cached, state.errors.toldBefore());

@@ -153,7 +153,7 @@ public final class Vfs implements FileSystem {
         VfsParts parts = parts(pins);
         this.accessTimes =
                 new AccessTimes(access, clock, options.accessRule(), handles, reader, sizes);
-        this.locks = new LockOperations(fileLocks, writer, kernel);
+        this.locks = new LockOperations(fileLocks, writer);
         var freeSpace = new FreeSpace(data, meta::statfsAsync);
         this.attributes =
                 new AttributeOperations(parts, clock, sizes, locks, freeSpace, kernel, chunkBytes);
@@ -177,7 +177,7 @@ public final class Vfs implements FileSystem {
                 new NamespaceOperations(parts, meta, kernelNames, moved, ahead, opens, delegation);
         this.removals =
                 new UnlinkRenameOperations(parts, names, sizes, delegation, kept, ahead, freeSpace);
-        this.xattrs = new XattrOperations(writer, cache, reader, quotas);
+        this.xattrs = new XattrOperations(parts);
         this.packed = new PackOperations(parts, sizes, this::in);
         this.permissions =
                 new InodePermissions(parts, session, this::in, kernelNames, delegation, kept);
@@ -418,11 +418,11 @@ public final class Vfs implements FileSystem {
     // ---- attributes ----
 
     @Override
-    public AttributesAnswer getAttributes(Call call, InodeId inode) {
+    public AttributesAnswer getAttributes(Call call, InodeId inode, boolean forSize) {
         kernelNames.awaitExpired(call, in(inode));
         delegation.beforeLook(call, in(inode));
         ahead.beforeAttributes(call, in(inode));
-        Attributes now = attributes.get(call, in(inode));
+        Attributes now = attributes.get(call, in(inode), forSize);
         lookups.onAttributes(call, in(inode), opens.isUnnamed(now));
         return answer(now);
     }

@@ -8,6 +8,8 @@ import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.cache.CachedInode;
 import org.keelfs.client.cache.MetadataCache;
+import org.keelfs.client.inode.FileState;
+import org.keelfs.client.inode.FileStates;
 import org.keelfs.client.inode.InodeFlags;
 import org.keelfs.client.inode.InodeReader;
 import org.keelfs.client.namespace.NamespaceWriter;
@@ -29,13 +31,14 @@ final class XattrOperations {
     private final MetadataCache cache;
     private final InodeReader reader;
     private final MountQuotas quotas;
+    private final FileStates states;
 
-    XattrOperations(
-            NamespaceWriter writer, MetadataCache cache, InodeReader reader, MountQuotas quotas) {
-        this.quotas = quotas;
-        this.writer = writer;
-        this.cache = cache;
-        this.reader = reader;
+    XattrOperations(VfsParts parts) {
+        this.quotas = parts.quotas();
+        this.writer = parts.writer();
+        this.cache = parts.cache();
+        this.reader = parts.reader();
+        this.states = parts.states();
     }
 
     byte[] get(Call call, InodeId inode, Name name) {
@@ -68,6 +71,9 @@ final class XattrOperations {
         try (Reservation room = quotas.xattr(call, inode, name, value)) {
             change(call, inode, new SetXattrCommand(inode, name, value, flags, killSgid));
             room.use();
+        }
+        if (states.ifPresent(inode) instanceof FileState state) {
+            state.inKernel.onOutdated(); // An ACL also changes the mode.
         }
     }
 

@@ -44,19 +44,14 @@ final class BlockingCalls {
         places.acquireUninterruptibly();
         try {
             CompletableFuture<T> result = CompletableFuture.supplyAsync(call, threads);
-            awaitAtMost(result, BLOCKED_MS);
+            var _ =
+                    result.handle((_, _) -> true)
+                            .completeOnTimeout(false, BLOCKED_MS, TimeUnit.MILLISECONDS)
+                            .join();
             return result;
         } finally {
             places.release();
         }
-    }
-
-    /** Waits for the end of a call, whatever its outcome. Ignores interrupts. */
-    static void awaitAtMost(CompletableFuture<?> call, long timeoutMs) {
-        var _ =
-                call.handle((_, _) -> true)
-                        .completeOnTimeout(false, timeoutMs, TimeUnit.MILLISECONDS)
-                        .join();
     }
 
     void shutdown() {

@@ -24,6 +24,7 @@ import org.keelfs.fuse.kernel.protocol.FuseStructs.FallocateIn;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.FlushIn;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.ForgetIn;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.FsyncIn;
+import org.keelfs.fuse.kernel.protocol.FuseStructs.GetattrIn;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.Getxattr;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.LinkIn;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.LkIn;
@@ -243,8 +244,9 @@ final class Dispatch {
     }
 
     private int getattr(Exchange x, Call call) {
+        boolean forSize = (x.intAt(GetattrIn.FLAGS) & GetattrIn.GETATTR_FH) != 0;
         return Encoder.attributesAnswer(
-                x.reply(), Exchange.BODY_AT, fs.getAttributes(call, x.inode()));
+                x.reply(), Exchange.BODY_AT, fs.getAttributes(call, x.inode(), forSize));
     }
 
     private int statx(Exchange x, Call call) {

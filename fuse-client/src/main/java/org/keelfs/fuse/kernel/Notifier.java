@@ -6,6 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
@@ -44,8 +45,14 @@ final class Notifier implements KernelCache {
     /** A name takes some microseconds. After this time its directory counts as locked. */
     private static final long LOCKED_NS = 100_000_000;
 
-    /** A lock is granted after this time even if another mount still has the file's lease. */
+    /** A call goes on after this time even if another mount has taken the file's lease again. */
     private static final long REFRESH_TIMEOUT_MS = 1_000;
+
+    /**
+     * A refresh keeps its thread beyond that timeout, and its caller can point it at a hung file
+     * system by replacing the descriptor. This limit is far above what ordinary programs reach.
+     */
+    private static final int REFRESHES_MAX = 256;
 
     private static final long ALL_PAGES = 0;
     private static final long ATTRIBUTES_ONLY = -1;
@@ -54,6 +61,7 @@ final class Notifier implements KernelCache {
     private final BlockingCalls threads;
     private final ExecutorService nameThreads;
     private final Requests requests;
+    private final Semaphore refreshes = new Semaphore(REFRESHES_MAX);
 
     /** For each thread that expires a name now: its directory, and since when. */
     private final ConcurrentHashMap<Thread, Expiring> expiring = new ConcurrentHashMap<>();
@@ -135,16 +143,24 @@ final class Notifier implements KernelCache {
     }
 
     @Override
-    public void refreshSizeOfLockedFile(int thread) {
+    public boolean refreshAttributes(int thread) {
+        if (thread == 0 || !refreshes.tryAcquire()) {
+            return false;
+        }
         Supplier<Boolean> refresh =
                 () -> {
-                    KernelSize.refreshLockedFile(thread, buffers.get());
-                    return true;
+                    try {
+                        return AttributeRefresh.run(thread, buffers.get());
+                    } finally {
+                        refreshes.release();
+                    }
                 };
         try {
-            BlockingCalls.awaitAtMost(threads.start(refresh), REFRESH_TIMEOUT_MS);
+            return threads.start(refresh)
+                    .completeOnTimeout(false, REFRESH_TIMEOUT_MS, TimeUnit.MILLISECONDS)
+                    .join();
         } catch (RejectedExecutionException _) {
-            // The mount has ended.
+            return false; // The mount has ended.
         }
     }
 

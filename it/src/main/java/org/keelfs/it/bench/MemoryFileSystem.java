@@ -181,7 +181,7 @@ public final class MemoryFileSystem implements FileSystem {
     }
 
     @Override
-    public AttributesAnswer getAttributes(Call call, InodeId inode) {
+    public AttributesAnswer getAttributes(Call call, InodeId inode, boolean forSize) {
         begin(call);
         return new AttributesAnswer(attributes(inode), validNs);
     }

@@ -32,24 +32,6 @@ enum KernelLimit {
         }
     },
 
-    /**
-     * The kernel drops an answer to GETATTR that crosses a recall, or a write beyond the end.
-     * stat(2) shows the answer all the same, so this rule does not cover it.
-     */
-    OLD_SIZE_BESIDE_RECALL(true) {
-        @Override
-        @Nullable RecordedCall weaken(RecordedCall call, List<RecordedCall> calls) {
-            if (!usesKernelSize(call)) {
-                return null;
-            }
-            boolean crossed =
-                    calls.stream()
-                            .filter(other -> other.overlaps(call) && !other.isLoss())
-                            .anyMatch(o -> o.mount() != call.mount() || o.what().equals(EXTEND));
-            return crossed ? withOldSize(call, calls) : null;
-        }
-    },
-
     /** The kernel uses a name that it was told just before another mount changed the name. */
     OLD_NAME(true) {
         @Override

@@ -185,21 +185,40 @@ final class TwoMountsTest {
     }
 
     /**
-     * lseek(2) falls back on the size in the kernel's inode if the kernel discards the reply to its
-     * GETATTR. That race is too rare for a test, so this one looks at that size itself.
+     * Readers could get zeros if the kernel dropped the pages of a growing file, as it does when it
+     * accepts a new modification time. That race is too rare for a test, so this one looks at the
+     * pages. It also checks that the kernel still learns everything that it needs.
      */
     @Test
-    void theKernelKnowsTheSizeOfAFileOnceItIsLocked() {
+    void aFileThatGrowsBesideAReaderKeepsItsPagesButNotItsOldAttributes() {
         String script =
                 """
-                for size in 100 10; do
-                    head -c 50 /dev/zero >$A/locked$size
-                    exec 3<$B/locked$size; stat $B/locked$size >/dev/null
-                    truncate -s $size $A/locked$size
-                    flock 3; stat -L --cached=always -c %s /dev/fd/3
-                done
+                python3 - $A/growing $B/growing <<'END'
+                import os, subprocess, sys
+                here, there = sys.argv[1:]
+                def run(*command):
+                    return subprocess.check_output(command, text=True).strip()
+                writer = os.open(here, os.O_RDWR | os.O_CREAT, 0o644)
+                reader = os.open(here, os.O_RDONLY)
+                def append():
+                    os.write(writer, b"x" * 4096)
+                    os.pread(reader, 1, 0)
+                def cached(form):
+                    return run("stat", "--cached=always", "-c", form, here)
+                for _ in range(20):
+                    append()
+                print("pages kept:", int(run("fincore", "-no", "PAGES", here)) > 10)
+                os.chmod(here, 0o666)
+                run("setfacl", "-m", "g::r,o::r", here)
+                append()
+                print(cached("%a %s"))
+                os.truncate(there, 10)
+                os.chmod(there, 0o600)
+                os.pwrite(writer, b"x", 10)
+                print(os.lseek(reader, 0, os.SEEK_END), cached("%a"))
+                END
                 """;
-        assertEquals("100\n10\n", shell(script).orThrow());
+        assertEquals("pages kept: True\n644 86016\n11 600\n", shell(script).orThrow());
     }
 
     @Test

@@ -86,24 +86,24 @@ class KernelLimitTest {
     }
 
     @Test
-    void lseekButNotStatShowsAnOldSizeBesideARecall() {
+    void noCallMayShowAnOldSizeBesideARecall() {
         call(2, 1, 2, "s0 resize 100", "");
         call(2, 3, 4, "s0 resize 200", "");
         call(2, 5, 8, "s0 resize 300", "");
-        excused(KernelLimit.OLD_SIZE_BESIDE_RECALL, 1, 6, 7, "s0 size sought", "100");
+        found(1, 6, 7, "s0 size sought", "100");
         found(1, 6, 7, "s0 size", "100");
         found(1, 6, 7, "s0 size sought", "150");
         found(1, 9, 10, "s0 size sought", "200");
     }
 
     @Test
-    void aCachedReadBesideARecallMayEndEarlyButShowsNoOldBytes() {
+    void aCachedReadBesideARecallNeitherEndsEarlyNorShowsOldBytes() {
         call(2, 1, 2, "l0 append 6", "");
         call(2, 3, 4, "l0 empty", "");
         call(2, 5, 6, "l0 append 7", "");
         call(2, 7, 8, "l0 append 8", "");
         call(2, 9, 12, "l0 append 9", "");
-        excused(KernelLimit.OLD_SIZE_BESIDE_RECALL, 1, 10, 11, "l0 read opened", "7");
+        found(1, 10, 11, "l0 read opened", "7");
         found(1, 10, 11, "l0 read", "7");
         found(1, 10, 11, "l0 read opened", "6");
         found(1, 13, 14, "l0 read opened", "7");

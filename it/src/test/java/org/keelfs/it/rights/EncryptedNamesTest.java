@@ -226,7 +226,8 @@ class EncryptedNamesTest {
                     }
 
                     @Override
-                    public AttributesAnswer getAttributes(Call call, InodeId inode) {
+                    public AttributesAnswer getAttributes(
+                            Call call, InodeId inode, boolean forSize) {
                         return new AttributesAnswer(forged.attributes(), 0);
                     }
 

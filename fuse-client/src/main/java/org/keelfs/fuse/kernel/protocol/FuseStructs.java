@@ -264,6 +264,12 @@ public interface FuseStructs {
         int FLAGS2 = 32;
     }
 
+    /** struct fuse_getattr_in. */
+    interface GetattrIn {
+        int FLAGS = 0;
+        int GETATTR_FH = 1;
+    }
+
     /** struct fuse_interrupt_in. */
     interface InterruptIn {
         int UNIQUE = 0;

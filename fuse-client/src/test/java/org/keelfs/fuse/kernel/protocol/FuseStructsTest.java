@@ -54,6 +54,7 @@ final class FuseStructsTest {
             InitIn fuse_init_in SIZE MAJOR MINOR MAX_READAHEAD FLAGS FLAGS2
             InitOut fuse_init_out SIZE MAJOR MINOR MAX_READAHEAD FLAGS FLAGS2 MAX_BACKGROUND
             InitOut fuse_init_out CONGESTION_THRESHOLD MAX_WRITE TIME_GRAN MAX_PAGES
+            GetattrIn fuse_getattr_in FLAGS=getattr_flags
             InterruptIn fuse_interrupt_in UNIQUE
             ForgetIn fuse_forget_in NLOOKUP
             BatchForgetIn fuse_batch_forget_in SIZE COUNT

@@ -1,0 +1,72 @@
+package org.keelfs.fuse.kernel;
+
+import java.nio.ByteBuffer;
+import java.util.OptionalInt;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.client.api.SystemCall;
+
+/**
+ * Corrects the attributes in the kernel's inode, whose size lseek(2) and cached reads use. The
+ * kernel discards a reply to GETATTR that has crossed an invalidation or another reply, and then
+ * goes on with the size that it had. No notification can lower that size. So the mount calls
+ * statx(2) on the file itself, until the kernel agrees with a reply. From then on the kernel
+ * discards all replies to older requests (attr_version in fs/fuse/inode.c). Stateless.
+ */
+final class AttributeRefresh {
+    /** Each further attempt needs another reply, write or invalidation to cross it. */
+    private static final int ATTEMPTS_MAX = 16;
+
+    // From linux/fcntl.h and linux/stat.h.
+    private static final int AT_FDCWD = -100;
+    private static final int AT_STATX_FORCE_SYNC = 0x2000;
+    private static final int AT_STATX_DONT_SYNC = 0x4000;
+    private static final int STATX_MODE_UID_GID_SIZE = 0x21a;
+    private static final int STATX_BYTES = 256;
+    private static final int STX_UID_AT = 20;
+    private static final int STX_GID_AT = 24;
+    private static final int STX_MODE_AT = 28;
+    private static final int STX_SIZE_AT = 40;
+
+    private record StatxFields(int uid, int gid, short mode, long size) {}
+
+    private AttributeRefresh() {}
+
+    /**
+     * Corrects the attributes of the file that a thread is reading or seeking in, through that
+     * thread's descriptor. Blocks until this mount has replied.
+     *
+     * @return false if the thread cannot be inspected, or the kernel has discarded every reply
+     */
+    static boolean run(int thread, NativeBuffer buffer) {
+        OptionalInt descriptor = SystemCall.of(thread).readDescriptor();
+        if (descriptor.isEmpty()) {
+            return false;
+        }
+        String path = "/proc/" + thread + "/fd/" + descriptor.getAsInt();
+        for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+            // The first call shows the reply, even if the kernel has discarded it.
+            StatxFields replied = statx(path, AT_STATX_FORCE_SYNC, buffer);
+            if (replied == null) {
+                return false;
+            }
+            if (replied.equals(statx(path, AT_STATX_DONT_SYNC, buffer))) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Returns null after an error. */
+    private static @Nullable StatxFields statx(String path, int flags, NativeBuffer buffer) {
+        long address = buffer.address(0, STATX_BYTES);
+        if (Libc.CALLS.statx(AT_FDCWD, path, flags, STATX_MODE_UID_GID_SIZE, address) != 0) {
+            return null;
+        }
+        ByteBuffer bytes = buffer.bytes();
+        return new StatxFields(
+                bytes.getInt(STX_UID_AT),
+                bytes.getInt(STX_GID_AT),
+                bytes.getShort(STX_MODE_AT),
+                bytes.getLong(STX_SIZE_AT));
+    }
+}
