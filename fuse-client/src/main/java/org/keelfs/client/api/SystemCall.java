@@ -47,9 +47,11 @@ public record SystemCall(String registers) {
                     ? Set.of(78, 217, 91, 93, 190, 193, 196, 199, 16, 49)
                     : Set.of(61, 52, 55, 7, 10, 13, 16, 29, 200);
 
-    /** lseek, read, pread64, readv, preadv and preadv2. */
+    private static final int LSEEK = IS_X86 ? 8 : 62;
+
+    /** read, pread64, readv, preadv and preadv2. */
     private static final Set<Integer> READS =
-            IS_X86 ? Set.of(8, 0, 17, 19, 295, 327) : Set.of(62, 63, 67, 65, 69, 286);
+            IS_X86 ? Set.of(0, 17, 19, 295, 327) : Set.of(63, 67, 65, 69, 286);
 
     /** Without a path this is futimens(3). */
     private static final int UTIMENSAT = IS_X86 ? 280 : 88;
@@ -91,9 +93,14 @@ public record SystemCall(String registers) {
         return RENAMES.contains(number());
     }
 
+    /** Whether this is lseek(2). */
+    public boolean isSeek() {
+        return number() == LSEEK;
+    }
+
     /** The descriptor that was passed to lseek(2) or a variant of read(2); else empty. */
     public OptionalInt readDescriptor() {
-        if (!READS.contains(number())) {
+        if (!isSeek() && !READS.contains(number())) {
             return OptionalInt.empty();
         }
         String register = registers.split(" ", FIELDS)[1].substring("0x".length());

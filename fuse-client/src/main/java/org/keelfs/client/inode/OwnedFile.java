@@ -49,11 +49,6 @@ public final class OwnedFile {
         return size;
     }
 
-    /** The modification time, in nanoseconds since the epoch. */
-    public long mtimeNs() {
-        return mtimeNs;
-    }
-
     public long trimBound() {
         return trimBound;
     }

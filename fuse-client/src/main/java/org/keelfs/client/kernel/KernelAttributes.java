@@ -47,10 +47,15 @@ public final class KernelAttributes {
         }
     }
 
-    private record CachedAppend(long mtimeNs, long atNs) {}
+    /**
+     * @param end the size of the file after the write
+     * @param isApplied tells whether the kernel has raised its own size to that
+     */
+    private record CachedAppend(long end, long atNs, int thread, BooleanSupplier isApplied) {}
 
     private final KernelPages pages;
     private final AtomicReference<KernelView> view = new AtomicReference<>(KernelView.unknown());
+    private volatile BooleanSupplier isUnchangedSinceOpen = () -> false;
     private volatile @Nullable CachedAppend lastAppend;
     private volatile @Nullable Attributes lastReply;
 
@@ -68,16 +73,26 @@ public final class KernelAttributes {
      */
     public void onFirstOpen(BooleanSupplier isUnchanged) {
         view.set(new KernelView(isUnchanged, null));
+        isUnchangedSinceOpen = isUnchanged;
     }
 
-    /** This mount has changed the file's size or permissions without the kernel's knowledge. */
+    /** This mount is changing the file's size or permissions in a way that the kernel may miss. */
     public void onOutdated() {
         view.set(KernelView.unknown());
+        isUnchangedSinceOpen = () -> false;
     }
 
-    /** A write through the page cache has extended the file and set this modification time. */
-    public void onCachedAppend(long mtimeNs) {
-        lastAppend = new CachedAppend(mtimeNs, System.nanoTime());
+    /**
+     * Whether the kernel may check permissions against an old mode or owner. It discards all
+     * replies to GETATTR while a cached write extends the file, and a busy writer leaves it no gap.
+     */
+    public boolean mayHaveOldPermissions() {
+        return pages.mayExist() && !isUnchangedSinceOpen.getAsBoolean();
+    }
+
+    /** A write through the page cache is about to extend the file to this size. */
+    public void onCachedAppend(Call call, KernelCache kernel, long end) {
+        lastAppend = new CachedAppend(end, System.nanoTime(), call.pid(), kernel.watchReply());
     }
 
     /**
@@ -94,8 +109,9 @@ public final class KernelAttributes {
             boolean forSize,
             Supplier<Attributes> read,
             Supplier<BooleanSupplier> watchLease) {
+        boolean mayRefresh = forSize && call.pid() != 0;
         KernelView known = view.get();
-        if (forSize && !known.isUnchanged.getAsBoolean()) {
+        if (mayRefresh && !known.isUnchanged.getAsBoolean()) {
             // The kernel will discard this reply after the refresh. So it repeats the reply to the
             // refresh, because reading the attributes again could recall the lease a second time.
             call.beforeWait(WaitRank.OTHER_MOUNT);
@@ -108,27 +124,46 @@ public final class KernelAttributes {
         }
         Attributes now = read.get();
         lastReply = now;
+        CachedAppend append = lastAppend;
+        boolean showsAppend = append != null && append.end == now.size();
+        if (append != null && showsAppend && !forSize) {
+            awaitApplied(call, append);
+        }
         known = view.get();
         boolean isCurrent = known.isUnchanged.getAsBoolean();
-        boolean isGrowing = isGrowingBesideReaders(now);
-        if (isGrowing && isCurrent && known.hasRightsOf(now)) {
+        boolean mustKeepPages = showsAppend && isGrowingBesideReaders();
+        if (mustKeepPages && isCurrent && known.hasRightsOf(now)) {
             boolean _ = kernel.invalidateAttributes(now.inode());
-        } else if (forSize && (isGrowing || !isCurrent)) {
+        } else if (mayRefresh && (mustKeepPages || !isCurrent)) {
             // The first refresh may have timed out while another mount kept the lease.
             call.beforeWait(WaitRank.OTHER_MOUNT);
             BooleanSupplier isUnchanged = watchLease.get();
-            // A direct append in progress may still add its bytes to the kernel's previous size.
-            boolean isVerified = kernel.refreshAttributes(call.pid()) && !pages.areWrittenPast();
-            view.compareAndSet(known, new KernelView(isUnchanged, isVerified ? now : null));
+            if (kernel.refreshAttributes(call.pid())) {
+                // A direct append in progress may still add its bytes to the kernel's old size.
+                view.compareAndSet(
+                        known, new KernelView(isUnchanged, pages.areWrittenPast() ? null : now));
+            }
         }
         return now;
     }
 
-    /** Whether the last change was a recent cached append, which another handle may be reading. */
-    public boolean isGrowingBesideReaders(Attributes now) {
+    /**
+     * Delays stat(2) until the kernel has the size that it will show. Otherwise a read up to that
+     * size would end early, and a mapping of it would raise SIGBUS.
+     */
+    private void awaitApplied(Call call, CachedAppend append) {
+        // The kernel sends the next cached write only after it has applied this one.
+        BooleanSupplier isApplied =
+                () -> !append.equals(lastAppend) || append.isApplied.getAsBoolean();
+        if (append.thread != call.pid() && !isApplied.getAsBoolean()) {
+            TruncateBarrier.awaitApplied(call, isApplied);
+        }
+    }
+
+    /** Whether a cached write has just extended the file, and another handle may be reading it. */
+    public boolean isGrowingBesideReaders() {
         CachedAppend append = lastAppend;
         return append != null
-                && append.mtimeNs == now.mtimeNs()
                 && System.nanoTime() - append.atNs < GROWING_NS
                 && pages.haveSeveralHandles()
                 && !pages.areWrittenPast();

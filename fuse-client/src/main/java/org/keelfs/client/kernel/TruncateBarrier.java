@@ -36,7 +36,7 @@ public final class TruncateBarrier {
     /** When this mount has the attributes, an expected truncation arrives within this time. */
     private static final long ARRIVES_NS = 3_000_000;
 
-    /** The longest time that a READ waits for the truncating program to get a CPU. */
+    /** The longest wait for a program that has changed the size to get a CPU. */
     private static final long KERNEL_SIZE_TIMEOUT_NS = 1_000_000_000;
 
     /** The interval between two looks at that program doubles from the first to the second. */
@@ -114,18 +114,23 @@ public final class TruncateBarrier {
         if (isApplied == null) {
             return false;
         }
+        awaitApplied(call, isApplied);
+        pages.truncation.compareAndSet(isApplied, null);
+        return true;
+    }
+
+    /** Waits until the kernel has applied a new size, for one second at most. */
+    static void awaitApplied(Call call, BooleanSupplier isApplied) {
         call.beforeWait(WaitRank.OTHER_MOUNT);
         long beganNs = System.nanoTime();
         long pauseNs = POLL_MIN_NS;
         while (!isApplied.getAsBoolean() && System.nanoTime() - beganNs < KERNEL_SIZE_TIMEOUT_NS) {
             if (Thread.interrupted()) {
-                throw new FsException(Errno.EINTR, "interrupted waiting for a truncation");
+                throw new FsException(Errno.EINTR, "interrupted waiting for the kernel");
             }
             LockSupport.parkNanos(pauseNs);
             pauseNs = Math.min(2 * pauseNs, POLL_MAX_NS);
         }
-        pages.truncation.compareAndSet(isApplied, null);
-        return true;
     }
 
     /** Waits for the present truncation of this file. Returns false when there is none. */

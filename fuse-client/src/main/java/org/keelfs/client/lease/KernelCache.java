@@ -52,7 +52,8 @@ public interface KernelCache {
 
     /**
      * Returns a test of whether the kernel has applied the reply to the request that the current
-     * thread is serving with permission to wait. Any thread may call the test, which never waits.
+     * thread is serving: a write, or any request that may wait. Any thread may call the test, which
+     * never waits.
      */
     default BooleanSupplier watchReply() {
         return () -> true;

@@ -104,6 +104,18 @@ final class AttributeOperations {
     }
 
     Attributes set(Call call, InodeId inode, AttributeChange change) {
+        try {
+            return change(call, inode, change);
+        } finally {
+            boolean changesRights =
+                    change.mode() != null || change.uid() != null || change.gid() != null;
+            if (changesRights && states.ifPresent(inode) instanceof FileState state) {
+                state.inKernel.onOutdated();
+            }
+        }
+    }
+
+    private Attributes change(Call call, InodeId inode, AttributeChange change) {
         if (change.isEmpty()) {
             return setNothing(call, inode);
         }

@@ -393,12 +393,15 @@ final class FileOperations {
                     requireChunks(call, state, at, source.remaining());
                 }
                 extendIfLarge(call, state, at, quota);
-                boolean grows = at + source.remaining() > state.owned().size();
+                long end = at + source.remaining();
+                if (end > state.owned().size()
+                        && at == write.offset()
+                        && stateOfDirect(handle) == null) {
+                    state.inKernel.onCachedAppend(call, kernel, end);
+                }
                 writeLocked(call, state, at, source, write.killSuidGid());
                 if (at != write.offset()) {
                     state.inKernel.onOutdated();
-                } else if (grows && stateOfDirect(handle) == null) {
-                    state.inKernel.onCachedAppend(state.owned().mtimeNs());
                 }
                 state.writeRefused = false;
             } catch (FsException e) {

@@ -33,7 +33,6 @@ import org.keelfs.client.quota.MountQuotas;
 import org.keelfs.client.quota.Reservation;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.Attributes;
-import org.keelfs.model.Caller;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
@@ -41,7 +40,6 @@ import org.keelfs.namespace.CommandOutcome;
 import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.LinkCommand;
-import org.keelfs.namespace.Permissions;
 import org.keelfs.schema.InodeRow;
 import org.keelfs.wire.AttributesCodec;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
@@ -50,7 +48,6 @@ import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 
 /** lookup, and all calls that create names. */
 final class NamespaceOperations {
-    private static final Name ACCESS_ACL = Name.of("system.posix_acl_access");
 
     private static final Name DOT = Name.of(".");
     private static final Name DOT_DOT = Name.of("..");
@@ -404,7 +401,7 @@ final class NamespaceOperations {
             }
             return null;
         }
-        if (!found.attributes().isRegular() || !mayOpen(call, found.attributes(), flags)) {
+        if (!found.attributes().isRegular() || !files.mayOpen(call, found.attributes(), flags)) {
             // The kernel looks up the name again, and checks type and permissions itself.
             FsException.require(!kernelNames.mayAskToRepeat(call), Errno.ESTALE, "the name exists");
             throw new FsException(
@@ -415,21 +412,6 @@ final class NamespaceOperations {
                     });
         }
         return new Created(found, files.openFound(call, found.attributes().inode(), flags));
-    }
-
-    /** Whether the caller may open the file. The kernel does not check this after CREATE. */
-    private boolean mayOpen(Call call, Attributes found, int flags) {
-        int mode = flags & OpenFlags.ACCESS_MASK;
-        int mask = mode == OpenFlags.READ_ONLY ? 4 : mode == OpenFlags.WRITE_ONLY ? 2 : 6;
-        boolean truncates = (flags & OpenFlags.TRUNCATE) != 0;
-        mask = truncates ? mask | 2 : mask;
-        Caller caller = call.caller();
-        if (caller.mapped() != null) {
-            // Such capabilities may rest on a check by the kernel.
-            caller = new Caller(caller.uid(), caller.gid(), caller.groups());
-        }
-        return Permissions.allows(
-                found, () -> reader.xattrs(call, found.inode()).get(ACCESS_ACL), caller, mask);
     }
 
     /**

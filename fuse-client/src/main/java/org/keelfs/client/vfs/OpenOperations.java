@@ -15,6 +15,7 @@ import org.keelfs.client.inode.Handles;
 import org.keelfs.client.inode.Handles.FileHandle;
 import org.keelfs.client.inode.InodeAccess;
 import org.keelfs.client.inode.InodeFlags;
+import org.keelfs.client.inode.InodeReader;
 import org.keelfs.client.inode.InodeUse;
 import org.keelfs.client.inode.OpenHandles;
 import org.keelfs.client.inode.OwnedFile;
@@ -25,7 +26,10 @@ import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.Attributes;
+import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
+import org.keelfs.namespace.Acl;
+import org.keelfs.namespace.Permissions;
 
 /** open(2) of files. */
 final class OpenOperations {
@@ -34,6 +38,7 @@ final class OpenOperations {
     private final MetadataCache cache;
     private final FileStates states;
     private final InodeAccess access;
+    private final InodeReader reader;
     private final Handles handles;
 
     private final AttributeOperations attributeOperations;
@@ -59,6 +64,7 @@ final class OpenOperations {
         this.cache = parts.cache();
         this.states = parts.states();
         this.access = parts.access();
+        this.reader = parts.reader();
         this.handles = handles;
 
         this.attributeOperations = attributeOperations;
@@ -99,6 +105,7 @@ final class OpenOperations {
                 && (call.mayBlock() || leases.isContended(inode))) {
             attributeOperations.truncateBarrier.expect(call, inode);
         }
+        requirePermitted(call, inode, flags);
         LeaseMode mode = writes ? LeaseMode.WRITE : LeaseMode.READ;
         try (InodeUse use = access.use(call, inode, mode, false)) {
             while (true) {
@@ -122,6 +129,41 @@ final class OpenOperations {
                 call.beforeWait(WaitRank.FILE);
                 unpinning.awaitUnpinned();
             }
+        }
+    }
+
+    /**
+     * Whether the caller may open the file, for the cases in which the kernel cannot check that.
+     */
+    boolean mayOpen(Call call, Attributes found, int flags) {
+        int mode = flags & OpenFlags.ACCESS_MASK;
+        int mask = mode == OpenFlags.READ_ONLY ? 4 : mode == OpenFlags.WRITE_ONLY ? 2 : 6;
+        boolean truncates = (flags & OpenFlags.TRUNCATE) != 0;
+        mask = truncates ? mask | 2 : mask;
+        Caller caller = call.caller();
+        if (caller.mapped() != null) {
+            // Such capabilities may rest on a check by the kernel.
+            caller = new Caller(caller.uid(), caller.gid(), caller.groups());
+        }
+        return Permissions.allows(
+                found, () -> reader.xattrs(call, found.inode()).get(Acl.ACCESS), caller, mask);
+    }
+
+    /**
+     * Repeats the kernel's check if the kernel may have missed a chmod or chown. The owner and root
+     * are exempt, because they could change the mode themselves.
+     */
+    private void requirePermitted(Call call, InodeId inode, int flags) {
+        if (call.pid() != 0
+                && call.caller().uid() != 0
+                && states.ifPresent(inode) instanceof FileState state
+                && state.handles.isOpenForWriting()
+                && state.inKernel.mayHaveOldPermissions()) {
+            Attributes now = reader.attributes(call, inode);
+            FsException.require(
+                    now.uid() == call.caller().uid() || mayOpen(call, now, flags),
+                    Errno.EACCES,
+                    "the permissions of the file have changed");
         }
     }
 
@@ -149,7 +191,7 @@ final class OpenOperations {
         if (!reads || !accessTimes.isDue(attributes, flags)) {
             return opened;
         }
-        if (state.inKernel.isGrowingBesideReaders(attributes)) {
+        if (state.inKernel.isGrowingBesideReaders()) {
             // Dropping the pages now could give a reader zeros, so the open counts as the access.
             accessTimes.onRead(call, state.inode, opened.handle());
             return opened;

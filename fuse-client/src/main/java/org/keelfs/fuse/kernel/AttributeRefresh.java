@@ -16,11 +16,20 @@ final class AttributeRefresh {
     /** Each further attempt needs another reply, write or invalidation to cross it. */
     private static final int ATTEMPTS_MAX = 16;
 
-    // From linux/fcntl.h and linux/stat.h.
+    /** After so many discarded replies, a writer is probably extending the file without a pause. */
+    private static final int ATTEMPTS_BESIDE_WRITERS = 2;
+
+    // From linux/fcntl.h, linux/fs.h and linux/stat.h.
+    private static final int O_RDONLY = 0;
+    private static final int O_NOATIME = 01000000;
+    private static final int O_PATH = 010000000;
+    private static final int SEEK_END = 2;
+    private static final int S_IFMT = 0170000;
+    private static final int S_IFREG = 0100000;
     private static final int AT_FDCWD = -100;
     private static final int AT_STATX_FORCE_SYNC = 0x2000;
     private static final int AT_STATX_DONT_SYNC = 0x4000;
-    private static final int STATX_MODE_UID_GID_SIZE = 0x21a;
+    private static final int STATX_TYPE_MODE_OWNERS_SIZE = 0x21b;
     private static final int STATX_BYTES = 256;
     private static final int STX_UID_AT = 20;
     private static final int STX_GID_AT = 24;
@@ -38,12 +47,16 @@ final class AttributeRefresh {
      * @return false if the thread cannot be inspected, or the kernel has discarded every reply
      */
     static boolean run(int thread, NativeBuffer buffer) {
-        OptionalInt descriptor = SystemCall.of(thread).readDescriptor();
+        SystemCall call = SystemCall.of(thread);
+        OptionalInt descriptor = call.readDescriptor();
         if (descriptor.isEmpty()) {
             return false;
         }
         String path = "/proc/" + thread + "/fd/" + descriptor.getAsInt();
         for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+            if (attempt == ATTEMPTS_BESIDE_WRITERS && !call.isSeek()) {
+                seekToEnd(path, buffer);
+            }
             // The first call shows the reply, even if the kernel has discarded it.
             StatxFields replied = statx(path, AT_STATX_FORCE_SYNC, buffer);
             if (replied == null) {
@@ -56,10 +69,33 @@ final class AttributeRefresh {
         return false;
     }
 
+    /**
+     * Makes the kernel ask for the attributes while it holds the file's lock, which keeps writers
+     * out. A caller in lseek(2) holds that lock already.
+     */
+    private static void seekToEnd(String path, NativeBuffer buffer) {
+        // The program can replace its descriptor, and must not make this process open a device.
+        int pinned = Libc.CALLS.open(path, O_PATH | Libc.O_CLOEXEC);
+        if (pinned < 0) {
+            return;
+        }
+        String pinnedPath = "/proc/self/fd/" + pinned;
+        StatxFields found = statx(pinnedPath, AT_STATX_DONT_SYNC, buffer);
+        int file =
+                found != null && (found.mode & S_IFMT) == S_IFREG
+                        ? Libc.CALLS.open(pinnedPath, O_RDONLY | O_NOATIME | Libc.O_CLOEXEC)
+                        : -1;
+        if (file >= 0) {
+            long _ = Libc.CALLS.lseek(file, 0, SEEK_END);
+            int _ = Libc.CALLS.close(file);
+        }
+        int _ = Libc.CALLS.close(pinned);
+    }
+
     /** Returns null after an error. */
     private static @Nullable StatxFields statx(String path, int flags, NativeBuffer buffer) {
         long address = buffer.address(0, STATX_BYTES);
-        if (Libc.CALLS.statx(AT_FDCWD, path, flags, STATX_MODE_UID_GID_SIZE, address) != 0) {
+        if (Libc.CALLS.statx(AT_FDCWD, path, flags, STATX_TYPE_MODE_OWNERS_SIZE, address) != 0) {
             return null;
         }
         ByteBuffer bytes = buffer.bytes();

@@ -32,6 +32,8 @@ final class Libc {
 
         long write(int fd, long address, long bytes);
 
+        long lseek(int fd, long offset, int whence);
+
         int ioctl(int fd, long request, long address);
 
         int fcntl(int fd, int command, long argument);

@@ -10,7 +10,7 @@ import org.keelfs.client.activity.Processes;
  * again before it has applied the reply. So /proc shows when that is over. Thread-safe.
  */
 final class ReplyDelivery {
-    /** Bound while a thread serves a request that may wait. */
+    /** Bound while a thread serves a WRITE, or a request that may wait. */
     static final ScopedValue<ReplyDelivery> CURRENT = ScopedValue.newInstance();
 
     /**

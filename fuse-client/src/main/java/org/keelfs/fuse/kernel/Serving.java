@@ -87,7 +87,7 @@ final class Serving {
             return;
         }
         requests.retries.onRequest(x.pid(), x.sinceNs());
-        if (!serve(x, false)) {
+        if (!(x.opcode() == Opcode.WRITE ? serveWatched(x, false) : serve(x, false))) {
             try {
                 move(x);
             } catch (Throwable e) {
@@ -285,14 +285,24 @@ final class Serving {
 
     private void serveWaiting(Exchange x) {
         Requests.Ticket ticket = requests.enter(x);
+        try {
+            ScopedValue.where(Call.EARLY_ANSWER, x::replyError).run(() -> serveWatched(x, true));
+        } finally {
+            requests.leave(x, ticket);
+        }
+    }
+
+    /**
+     * Like {@link #serve}, for a request whose operation may ask when the kernel has applied the
+     * reply.
+     */
+    private boolean serveWatched(Exchange x, boolean mayBlock) {
         var delivery = new ReplyDelivery(x.pid());
         try {
-            ScopedValue.where(Call.EARLY_ANSWER, x::replyError)
-                    .where(ReplyDelivery.CURRENT, delivery)
-                    .run(() -> serve(x, true));
+            return ScopedValue.where(ReplyDelivery.CURRENT, delivery)
+                    .call(() -> serve(x, mayBlock));
         } finally {
             delivery.onWritten();
-            requests.leave(x, ticket);
         }
     }
 }

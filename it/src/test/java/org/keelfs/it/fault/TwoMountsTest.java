@@ -221,6 +221,72 @@ final class TwoMountsTest {
         assertEquals("pages kept: True\n644 86016\n11 600\n", shell(script).orThrow());
     }
 
+    /** The kernel discards all replies to GETATTR while a cached write extends the file. */
+    @Test
+    void aBusyAppenderHidesNeitherAnotherMountsDataNorItsChmod() {
+        String script =
+                """
+                python3 - $A $B <<'END'
+                import os, signal, sys, time
+                here, there = (os.open(mount, os.O_RDONLY) for mount in sys.argv[1:])
+                writer = os.open("busy", os.O_RDWR | os.O_CREAT, dir_fd=here)
+                os.fchmod(writer, 0o666)
+                reader = os.open("busy", os.O_RDONLY, dir_fd=here)
+                child = os.fork()
+                if child == 0:
+                    signal.alarm(30)
+                    while True:
+                        os.write(writer, b"y" * 50)
+                try:
+                    time.sleep(0.1)
+                    os.chmod("busy", 0o600, dir_fd=there)
+                    os.seteuid(1234)
+                    try:
+                        os.open("busy", os.O_RDWR, dir_fd=here)
+                    except PermissionError:
+                        print("refused")
+                    os.seteuid(0)
+                    other = os.open("busy", os.O_WRONLY, dir_fd=there)
+                    os.pwrite(other, b"record", 1 << 30)
+                    os.close(other)
+                    print(os.pread(reader, 6, 1 << 30))
+                finally:
+                    os.kill(child, signal.SIGKILL)
+                    os.wait()
+                END
+                """;
+        assertEquals("refused\nb'record'\n", shell(script).orThrow());
+    }
+
+    /** The mode changes and returns to its old value, but the kernel sees only the first change. */
+    @Test
+    void theKernelLearnsThatAWriteHasClearedSetuidOfAGrowingFile() {
+        String script =
+                """
+                python3 - $A/setuid <<'END'
+                import os, subprocess, sys
+                path = sys.argv[1]
+                writer = os.open(path, os.O_RDWR | os.O_CREAT)
+                os.fchmod(writer, 0o777)
+                reader = os.open(path, os.O_RDONLY)
+                for _ in range(3):
+                    os.write(writer, b"x")
+                    os.pread(reader, 1, 100)
+                appender = os.open(path, os.O_WRONLY | os.O_APPEND)
+                os.fchmod(writer, 0o4777)
+                os.seteuid(1234)
+                os.write(appender, b"x")
+                os.seteuid(0)
+                os.close(appender)
+                subprocess.run(["sleep", "0.05"])
+                os.pwrite(writer, b"x", 4)
+                os.stat(path)
+                subprocess.run(["stat", "--cached=always", "-c", "%a", path])
+                END
+                """;
+        assertEquals("777\n", shell(script).orThrow());
+    }
+
     @Test
     void appendsFromBothMountsAtOnceLoseAndMixNothing() {
         String append =
