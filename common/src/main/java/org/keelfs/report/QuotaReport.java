@@ -87,7 +87,10 @@ public record QuotaReport(
         if (limitFiles != null) {
             used.add("%,d of %s".formatted(usedFiles, Plural.of(limitFiles, "file")));
         }
-        return "the quota of %s %s in volume %s is 90 %% full or more: %s"
-                .formatted(kind, name, volume, used);
+        boolean isExceeded =
+                (limitBytes != null && usedBytes > limitBytes)
+                        || (limitFiles != null && usedFiles > limitFiles);
+        return "the quota of %s %s in volume %s is %s: %s"
+                .formatted(kind, name, volume, isExceeded ? "exceeded" : "90 % full or more", used);
     }
 }

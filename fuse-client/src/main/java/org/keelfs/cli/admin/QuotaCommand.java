@@ -119,6 +119,11 @@ public final class QuotaCommand {
                                             .setDirectory(VolumePath.text(path.names()))
                                             .build());
                 }
+                if (reply.getMessage().equals(QuotaRow.MISSING) && !newPrivateVolumes) {
+                    throw new CliException(
+                            ExitCode.NOT_FOUND,
+                            directory + user + group + " has no quota; see `keelfs quota list`");
+                }
                 var _ = Rpcs.SET_QUOTA.orThrow(reply);
             }
         }

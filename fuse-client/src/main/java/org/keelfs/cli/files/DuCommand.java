@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
+import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.CliException;
@@ -89,11 +90,21 @@ public final class DuCommand implements Callable<Integer> {
         return MountQuestions.ask(path, MountQuotas.USAGE.toString());
     }
 
-    private static String askVolume(VolumeSession session, String path) throws Exception {
+    private String askVolume(VolumeSession session, String path) throws Exception {
         try {
             requireLive(session.files().attributes(path).inode());
             return session.files().usage(path);
         } catch (FsException e) {
+            if (e.errno() == Errno.ENOENT
+                    && options.isGiven()
+                    && path.startsWith("/")
+                    && isMounted(Path.of(path))) {
+                throw new CliException(
+                        ExitCode.NOT_FOUND,
+                        "the volume has no "
+                                + path
+                                + "; for a path on a mount, omit --dir, --config and --volume");
+            }
             throw VolumeFiles.naming(path, e);
         }
     }
