@@ -316,6 +316,9 @@ public final class InodeReader {
     /** Changes nothing if the mount owns the file already. */
     private void own(LeaseGrant grant, Attributes attributes) {
         boolean write = grant.getMode() == org.keelfs.wire.proto.MetadataProto.LeaseMode.WRITE;
+        if (write) {
+            writer.onWriteGranted(attributes.inode());
+        }
         if (write && attributes.isRegular()) {
             states.onWriteGranted(attributes, grant.getTrimBound());
         }

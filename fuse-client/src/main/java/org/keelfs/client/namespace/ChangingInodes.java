@@ -4,6 +4,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.keelfs.model.InodeId;
 
 /**
@@ -12,6 +13,7 @@ import org.keelfs.model.InodeId;
  */
 final class ChangingInodes {
     private final Map<InodeId, Integer> commands = new ConcurrentHashMap<>();
+    private final List<GrantWatch> watches = new CopyOnWriteArrayList<>();
 
     /** The server is about to change these inodes. Closed when the caches have the answer. */
     NamespaceWriter.PendingChange begin(Collection<InodeId> inodes) {
@@ -24,7 +26,22 @@ final class ChangingInodes {
         commands.computeIfPresent(inode, (_, count) -> count == 1 ? null : count - 1);
     }
 
+    GrantWatch watchGrants() {
+        var watch = new GrantWatch(watches::remove);
+        watches.add(watch);
+        return watch;
+    }
+
+    void onWriteGranted(InodeId inode) {
+        watches.forEach(watch -> watch.onGranted(inode));
+    }
+
     boolean contains(InodeId inode) {
+        for (GrantWatch watch : watches) {
+            if (watch.mayChange(inode)) {
+                return true;
+            }
+        }
         return commands.containsKey(inode);
     }
 }

@@ -264,6 +264,16 @@ public final class NamespaceWriter {
         return changing.begin(inodes);
     }
 
+    /** Begins an unlink or a rename, before its names are looked up. */
+    public GrantWatch watchGrants() {
+        return changing.watchGrants();
+    }
+
+    /** A WRITE lease has arrived, and nothing has used it yet. Never waits. */
+    public void onWriteGranted(InodeId inode) {
+        changing.onWriteGranted(inode);
+    }
+
     /**
      * Sends commands to the server, behind all that were answered before, and waits. The caller
      * opens a {@link #change} before this call, and closes it when the caches have the answers.

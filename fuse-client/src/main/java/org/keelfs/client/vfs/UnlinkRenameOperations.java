@@ -23,6 +23,7 @@ import org.keelfs.client.inode.UnlinkGrace;
 import org.keelfs.client.inode.WriteBacks;
 import org.keelfs.client.lease.AwaitedUse;
 import org.keelfs.client.lease.Leases;
+import org.keelfs.client.namespace.GrantWatch;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.client.quota.MountQuotas;
 import org.keelfs.client.quota.Reservation;
@@ -86,17 +87,23 @@ final class UnlinkRenameOperations {
 
     void remove(Call call, InodeId parent, Name name, boolean directory) {
         NamespaceOperations.checkLength(name);
-        Attributes victim = find(call, parent, name);
-
-        try (Reservation room = quotas.unlink(call, victim)) {
-            remove(call, parent, name, directory, victim);
-            room.use();
+        try (GrantWatch grants = writer.watchGrants()) {
+            Attributes victim = find(call, parent, name);
+            try (Reservation room = quotas.unlink(call, victim)) {
+                remove(call, parent, name, directory, victim, grants);
+                room.use();
+            }
         }
         delegation.onRemoved(call);
     }
 
     private void remove(
-            Call call, InodeId parent, Name name, boolean directory, Attributes victim) {
+            Call call,
+            InodeId parent,
+            Name name,
+            boolean directory,
+            Attributes victim,
+            GrantWatch grants) {
         if (victim.isDirectory()) {
             prefetcher.onRemovingDirectory(call);
         }
@@ -108,6 +115,7 @@ final class UnlinkRenameOperations {
             return;
         }
         call.beforeWait(WaitRank.OTHER_MOUNT);
+        grants.beforeSubmit();
         List<IssuedCommand> commands = new ArrayList<>(2);
         boolean pinned = pinIfOpen(victim, mayKeep(victim), commands);
         commands.add(unlink);
@@ -309,6 +317,19 @@ final class UnlinkRenameOperations {
             int flags) {
         NamespaceOperations.checkLength(oldName);
         NamespaceOperations.checkLength(newName);
+        try (GrantWatch grants = writer.watchGrants()) {
+            rename(call, oldParent, oldName, newParent, newName, flags, grants);
+        }
+    }
+
+    private void rename(
+            Call call,
+            InodeId oldParent,
+            Name oldName,
+            InodeId newParent,
+            Name newName,
+            int flags,
+            GrantWatch grants) {
         Attributes source = names.find(call, oldParent, oldName);
         Attributes victim = findOrNull(call, newParent, newName);
         InodeId lookedUp = victim == null ? newParent : victim.inode();
@@ -326,7 +347,7 @@ final class UnlinkRenameOperations {
                                 ? quotas.newInode(call, oldParent)
                                 : Reservation.none()) {
             boolean needsServer = there.needsServer() || back.needsServer();
-            storeAndRename(call, command, source, victim, needsServer);
+            storeAndRename(call, command, source, victim, needsServer, grants);
             List.of(there, back, replaced, whiteout).forEach(Reservation::use);
         }
         names.onRenamed(source.inode(), newParent, newName);
@@ -341,8 +362,9 @@ final class UnlinkRenameOperations {
             RenameCommand command,
             Attributes source,
             @Nullable Attributes victim,
-            boolean needsServer) {
-        if (victim == null && tryRenameToFreeName(call, command, source, needsServer)) {
+            boolean needsServer,
+            GrantWatch grants) {
+        if (victim == null && tryRenameToFreeName(call, command, source, needsServer, grants)) {
             return;
         }
         if (victim == null || (command.flags() & RenameCommand.NOREPLACE) == 0) {
@@ -351,7 +373,7 @@ final class UnlinkRenameOperations {
         if (victim != null && (command.flags() & RenameCommand.EXCHANGE) != 0) {
             storeIfRegular(call, victim);
         }
-        rename(call, command, source, victim, needsServer);
+        rename(call, command, source, victim, needsServer, grants);
     }
 
     private void storeIfRegular(Call call, Attributes file) {
@@ -365,7 +387,11 @@ final class UnlinkRenameOperations {
      * is short, or when another mount has taken the name since its lookup.
      */
     private boolean tryRenameToFreeName(
-            Call call, RenameCommand asked, Attributes source, boolean needsServer) {
+            Call call,
+            RenameCommand asked,
+            Attributes source,
+            boolean needsServer,
+            GrantWatch grants) {
         if ((asked.flags() & RenameCommand.EXCHANGE) != 0
                 || !writeBacks.isIncomplete(source.inode())
                 || freeSpace.isShort(call)) {
@@ -381,7 +407,7 @@ final class UnlinkRenameOperations {
                         flags,
                         asked.lookedUp());
         try {
-            rename(call, command, source, null, needsServer);
+            rename(call, command, source, null, needsServer, grants);
             return true;
         } catch (FsException e) {
             if (e.errno() != Errno.EEXIST || flags == asked.flags()) {
@@ -399,7 +425,8 @@ final class UnlinkRenameOperations {
             RenameCommand command,
             Attributes source,
             @Nullable Attributes victim,
-            boolean needsServer) {
+            boolean needsServer,
+            GrantWatch grants) {
         InodeId oldParent = command.oldParent();
         InodeId newParent = command.newParent();
         int flags = command.flags();
@@ -416,6 +443,7 @@ final class UnlinkRenameOperations {
             return;
         }
         call.beforeWait(WaitRank.OTHER_MOUNT);
+        grants.beforeSubmit();
         List<IssuedCommand> commands = new ArrayList<>(2);
         boolean pinned = replaces && pinIfOpen(victim, mayKeep(victim), commands);
         commands.add(rename.checkingQuota(!oldParent.equals(newParent)));
