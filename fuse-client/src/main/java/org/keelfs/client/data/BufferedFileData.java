@@ -540,6 +540,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
             }
             parts.cache().give(freed);
             room.release(cleaned);
+            file.abandoned.complete(true);
         }
         io.forget(inode);
         return dirty;

@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
@@ -57,6 +58,12 @@ final class FilePages {
 
     /** The pages are dropped. A thread that finds this flag set looks the inode up again. */
     volatile boolean gone;
+
+    /**
+     * Completes when the dirty pages are dropped, so that no flush goes on waiting for their
+     * chunks.
+     */
+    final CompletableFuture<Boolean> abandoned = new CompletableFuture<>();
 
     /** The file itself no longer exists, so bytes that were not stored are no loss. */
     volatile boolean deleted;

@@ -308,6 +308,16 @@ final class RunSender {
     /** The write's deadline may pass before the opening's. The error then says why it waited. */
     private LookupResult awaitLayout(FlushOp op, CompletableFuture<LookupResult> opened) {
         try {
+            if (!opened.isDone()) {
+                var _ =
+                        parts.waits()
+                                .await(
+                                        CompletableFuture.anyOf(opened, op.file.abandoned),
+                                        op.deadlineNs,
+                                        "layout");
+                FsException.require(
+                        opened.isDone(), Errno.EIO, op.file.inode + ": its lease is gone");
+            }
             return parts.waits().await(opened, op.deadlineNs, "layout");
         } catch (FsException e) {
             String why = parts.io().delay(op.file.inode, op.where.chunkIndex());

@@ -75,4 +75,18 @@ class KilledFlushTest {
         assertEquals("well", result.join());
         assertEquals(List.of(), data.dirtyInodes());
     }
+
+    /** The nodes drop the chunks of a deleted file, so their opening can last until its timeout. */
+    @Test
+    void aFlushEndsWhenItsFileIsDeleted() {
+        var layouts = new CompletableFuture<Boolean>();
+        cluster.leaseGranted = layouts;
+        writeChunk(0);
+        var result = new CompletableFuture<String>();
+        var _ = flush(result);
+        data.markDeleted(FILE);
+        assertTrue(data.abandon(FILE));
+        assertEquals("well", result.completeOnTimeout("waits", 5, TimeUnit.SECONDS).join());
+        layouts.complete(true);
+    }
 }
