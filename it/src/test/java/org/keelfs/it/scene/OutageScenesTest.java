@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.keelfs.it.system.host.VirtualTime.MS;
 import static org.keelfs.it.system.host.VirtualTime.S;
 
+import java.util.function.Supplier;
 import org.junit.jupiter.api.Tag;
 import org.keelfs.client.api.AttributeChange;
 import org.keelfs.it.cluster.Tags;
@@ -37,16 +38,31 @@ final class OutageScenesTest {
 
     /** The mount cannot return its lease, because the server itself holds its commands back. */
     @Scene("programs=0")
-    void aFullDiskOfTheServerSuspendsNoMount(Simulation run) throws InterruptedException {
+    void aFullDiskOfTheServerSuspendsNoMount(Simulation run) throws Exception {
+        ServerHost server = run.cluster().leader();
+        recallDuring(
+                run,
+                () ->
+                        run.faults()
+                                .beginCustom(
+                                        FaultKind.FULL_DISK, server, server.fillDisk(20 << 20)));
+    }
+
+    @Scene("programs=0")
+    void aHungDiskOfTheServerSuspendsNoMount(Simulation run) throws Exception {
+        recallDuring(run, () -> run.faults().begin(FaultKind.HUNG_DISK, run.cluster().leader()));
+    }
+
+    /** Another mount needs a directory whose holder has queued a command during a fault of 50 s. */
+    private static void recallDuring(Simulation run, Supplier<AutoCloseable> fault)
+            throws Exception {
         var shell = MountShell.on(run, 1);
         shell.mkdir("own");
         for (int i = 0; i < 12; i++) {
             shell.append("own/" + i, "x"); // The mount takes the directory over.
         }
-        ServerHost server = run.cluster().leader();
         Thread reader;
-        try (var _ =
-                run.faults().beginCustom(FaultKind.FULL_DISK, server, server.fillDisk(20 << 20))) {
+        try (var _ = fault.get()) {
             shell.mkdir("own/queued");
             reader = Thread.startVirtualThread(() -> MountShell.on(run, 2).inode("own/queued"));
             VirtualTime.sleep(50 * S);

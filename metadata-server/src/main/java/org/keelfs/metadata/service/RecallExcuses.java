@@ -2,6 +2,7 @@ package org.keelfs.metadata.service;
 
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeTable;
@@ -18,17 +19,35 @@ import org.keelfs.schema.VolumeRow;
  * Decides whether a session that renews may take longer with a recall. Confined to the service's
  * executor.
  */
-public record RecallExcuses(ServiceContext context, NodeTable nodes, ServerDisk disk) {
+public final class RecallExcuses {
     /** A session below the role root may lie about its progress. */
     private static final long LIMITED_NS_MAX = 120_000_000_000L;
 
     /** Of a longer file, any silent or full node may have a chunk. */
     private static final int CHUNKS_MAX = 256;
 
+    /** A sync of the log that takes longer than this is not just one of a busy disk. */
+    private static final long STALLED_NS = 1_000_000_000;
+
+    private final ServiceContext context;
+    private final NodeTable nodes;
+    private final ServerDisk disk;
+
+    /** The latest sync of the log that this class has asked for, and its start. */
+    private CompletableFuture<Long> sync = CompletableFuture.completedFuture(0L);
+
+    private long syncBeganNs;
+
+    public RecallExcuses(ServiceContext context, NodeTable nodes, ServerDisk disk) {
+        this.context = context;
+        this.nodes = nodes;
+        this.disk = disk;
+    }
+
     /** See {@link org.keelfs.lease.LeaseEffects#excuses}. */
     boolean hold(Session session, InodeId inode, boolean progressed, long waitedNs) {
         boolean trusted = !session.rights().isLimited() || waitedNs < LIMITED_NS_MAX;
-        if (trusted && disk.holdsBack(session.id())) {
+        if (isLogStalled() || (trusted && disk.holdsBack(session.id()))) {
             return true; // Its queue must precede the return.
         }
         boolean believed = progressed && trusted;
@@ -38,6 +57,16 @@ public record RecallExcuses(ServiceContext context, NodeTable nodes, ServerDisk 
                                 tables.inode(inode) instanceof InodeRow file
                                         && file.attributes().isRegular()
                                         && (believed || missesNodes(tables, file)));
+    }
+
+    /** Whether a sync that began at an earlier renewal is still in progress. */
+    private boolean isLogStalled() {
+        long nowNs = context.clock().nanoTime();
+        if (sync.isDone()) {
+            sync = context.log().syncRead();
+            syncBeganNs = nowNs;
+        }
+        return nowNs - syncBeganNs > STALLED_NS;
     }
 
     /**
