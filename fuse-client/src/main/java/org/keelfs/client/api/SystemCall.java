@@ -47,6 +47,7 @@ public record SystemCall(String registers) {
                     ? Set.of(78, 217, 91, 93, 190, 193, 196, 199, 16, 49)
                     : Set.of(61, 52, 55, 7, 10, 13, 16, 29, 200);
 
+    private static final int OPEN_BY_HANDLE_AT = IS_X86 ? 304 : 265;
     private static final int LSEEK = IS_X86 ? 8 : 62;
 
     /** read, pread64, readv, preadv and preadv2. */
@@ -116,6 +117,11 @@ public record SystemCall(String registers) {
     public boolean isNeverRepeated() {
         return UNREPEATED.contains(number())
                 || (number() == UTIMENSAT && registers.split(" ", FIELDS)[2].equals("0x0"));
+    }
+
+    /** Whether the call is known, and does not name its file by a handle as NFS servers do. */
+    public boolean isOrdinary() {
+        return number() >= 0 && number() != OPEN_BY_HANDLE_AT;
     }
 
     /** Whether both may be the same call. Two turns of a loop may look the same too. */

@@ -131,6 +131,11 @@ public final class DirectoryDelegation {
                 new Streak(Math.min(removalsInRow(call, nowNs) + 1, REMOVALS_IN_ROW), nowNs));
     }
 
+    /** Whether the caller has just removed several names in a row. */
+    public synchronized boolean isRemovingMany(Call call) {
+        return removalsInRow(call, System.nanoTime()) == REMOVALS_IN_ROW;
+    }
+
     private int removalsInRow(Call call, long nowNs) {
         return removalsByThread.get(call.pid()) instanceof Streak last
                         && nowNs - last.lastNs <= TOGETHER_NS

@@ -20,6 +20,9 @@ public final class OpenHandles {
     /** Unpins that are decided, and not yet answered or given up. */
     private volatile int unpins;
 
+    /** The size of the file when this mount removed its last name; negative if it has not. */
+    volatile long unnamedBytes = -1;
+
     synchronized void onOpen(boolean forWriting) {
         all++;
         if (forWriting) {

@@ -8,6 +8,8 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Predicate;
 import org.keelfs.base.FsException;
+import org.keelfs.client.lease.KernelCache;
+import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -19,6 +21,9 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A file is always kept when another one takes its name. A removed file is kept when another
  * mount may have seen it, or when an open(2) has just come too late: the name may be created again.
+ *
+ * <p>A file whose last name this mount has removed stays beyond that moment for as long as the
+ * kernel uses it, because a bind mount or an O_PATH descriptor has no handle that would keep it.
  * Guarded by itself.
  */
 public final class UnlinkGrace {
@@ -38,7 +43,11 @@ public final class UnlinkGrace {
     private final FileStates states;
     private final InodeAccess access;
     private final Pins pins;
+    private final KernelCache kernel;
     private final ArrayDeque<Kept> kept = new ArrayDeque<>();
+
+    /** Files whose time is over. They are closed when the kernel no longer uses them. */
+    private final Queue<InodeId> overdue = new ConcurrentLinkedQueue<>();
 
     /** Files whose pin may have reached the server behind their unpin. */
     private final Queue<InodeId> overtaken = new ConcurrentLinkedQueue<>();
@@ -50,7 +59,8 @@ public final class UnlinkGrace {
 
     private volatile long missedNs = System.nanoTime() - KEPT_NS;
 
-    public UnlinkGrace(FileStates states, Pins pins) {
+    public UnlinkGrace(FileStates states, Pins pins, KernelCache kernel) {
+        this.kernel = kernel;
         this.states = states;
         this.access = pins.access();
         this.pins = pins;
@@ -86,22 +96,43 @@ public final class UnlinkGrace {
         }
     }
 
+    /** This mount has removed the last name of a pinned file. Takes no lock. */
+    public void onUnnamed(Attributes file) {
+        if (states.ifPresent(file.inode()) instanceof FileState state) {
+            state.handles.unnamedBytes = file.size();
+        }
+    }
+
     /** Closes the files whose time is over. Called about every second. Waits for the server. */
     public void closeDue() {
-        closeUntil(System.nanoTime());
+        closeUntil(System.nanoTime(), this::isReferenced);
     }
 
     /** Closes all files now, because a quota needs their room. Waits for the server. */
     public void closeAll() {
-        closeUntil(System.nanoTime() + KEPT_NS);
+        closeUntil(System.nanoTime() + KEPT_NS, _ -> false);
     }
 
-    private void closeUntil(long untilNs) {
+    private boolean isReferenced(InodeId inode) {
+        return states.ifPresent(inode) instanceof FileState state
+                && state.handles.unnamedBytes >= 0
+                && kernel.isReferenced(inode, state.handles.unnamedBytes);
+    }
+
+    private void closeUntil(long untilNs, Predicate<InodeId> stays) {
         for (var stray = take(overtaken); !stray.isEmpty(); stray = take(overtaken)) {
             unpinIf(stray, state -> state.handles.onStrayPin());
         }
-        for (var due = takeDue(untilNs); !due.isEmpty(); due = takeDue(untilNs)) {
-            unpinIf(due, state -> state.onRelease(false, false));
+        moveOverdue(untilNs);
+        List<InodeId> staying = new ArrayList<>();
+        try {
+            for (var due = take(overdue); !due.isEmpty(); due = take(overdue)) {
+                List<InodeId> ending = new ArrayList<>();
+                due.forEach(inode -> (stays.test(inode) ? staying : ending).add(inode));
+                unpinIf(ending, state -> state.onRelease(false, false));
+            }
+        } finally {
+            overdue.addAll(staying);
         }
     }
 
@@ -170,11 +201,9 @@ public final class UnlinkGrace {
         }
     }
 
-    private synchronized List<InodeId> takeDue(long untilNs) {
-        List<InodeId> due = new ArrayList<>();
-        while (due.size() < BATCH_MAX && !kept.isEmpty() && kept.peek().untilNs - untilNs <= 0) {
-            due.add(kept.remove().inode);
+    private synchronized void moveOverdue(long untilNs) {
+        while (!kept.isEmpty() && kept.peek().untilNs - untilNs <= 0) {
+            overdue.add(kept.remove().inode);
         }
-        return due;
     }
 }

@@ -6,12 +6,13 @@ import org.keelfs.base.BoundedMap;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.api.Call;
+import org.keelfs.client.lease.KernelCache;
 import org.keelfs.model.InodeId;
 
 /**
  * The last lookup of each thread of a program. Only the thread whose last lookup has found a file
  * may use the file after it has lost its name, unless the file is open here. Other threads get
- * ESTALE. Thread-safe; never waits.
+ * ESTALE. Thread-safe.
  *
  * <p>ESTALE corrects an old name in the kernel. A thread that waits for a processor may apply the
  * answer to its lookup after the name has expired ({@link KernelNames}). The kernel then uses the
@@ -25,6 +26,16 @@ public final class LatestLookups {
 
     /** For each thread the inode, or its complement when the thread has also read attributes. */
     private final Map<Integer, AtomicLong> found = BoundedMap.lru(THREADS_MAX);
+
+    private final KernelCache kernel;
+
+    /**
+     * @param kernel tells whether it would repeat a call. A bind mount has no name to look up
+     *     again, so its second attempt succeeds.
+     */
+    public LatestLookups(KernelCache kernel) {
+        this.kernel = kernel;
+    }
 
     public void onFound(Call call, InodeId inode) {
         slot(call).set(inode.value());
@@ -65,8 +76,8 @@ public final class LatestLookups {
         check(call, inode, unnamed && last != inode.value() && last != ~inode.value());
     }
 
-    private static void check(Call call, InodeId inode, boolean stale) {
-        if (stale && call.pid() != 0) {
+    private void check(Call call, InodeId inode, boolean stale) {
+        if (stale && call.pid() != 0 && kernel.repeatsAfterStale(call.pid())) {
             throw new FsException(Errno.ESTALE, inode + " has no name any more");
         }
     }

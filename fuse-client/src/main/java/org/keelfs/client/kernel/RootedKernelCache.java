@@ -63,4 +63,9 @@ public record RootedKernelCache(KernelCache kernel, UnaryOperator<InodeId> nodei
     public boolean mapsDirectHandles() {
         return kernel.mapsDirectHandles();
     }
+
+    @Override
+    public boolean isReferenced(InodeId inode, long bytes) {
+        return kernel.isReferenced(out(inode), bytes);
+    }
 }

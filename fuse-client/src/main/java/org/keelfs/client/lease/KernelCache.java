@@ -75,6 +75,16 @@ public interface KernelCache {
         return false;
     }
 
+    /**
+     * Whether a file without a name is still in use in the kernel, perhaps without a handle: as the
+     * source of a bind mount, or through an O_PATH descriptor. Never waits for a request.
+     *
+     * @param bytes the size of the file, which limits the cost of a wrong guess
+     */
+    default boolean isReferenced(InodeId inode, long bytes) {
+        return false;
+    }
+
     /** For adapters without a kernel cache. */
     KernelCache NONE = new KernelCache() {};
 }

@@ -41,6 +41,12 @@ import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 
 /** unlink, rmdir and rename, and the fate of an inode that loses a name. */
 final class UnlinkRenameOperations {
+    /**
+     * A file of this mount that is removed sooner, or together with many others, is unlikely to be
+     * bind-mounted, and so is not worth a pin.
+     */
+    private static final long TEMPORARY_NS = 5_000_000_000L;
+
     private static final Name DOT = Name.of(".");
     private static final Name DOT_DOT = Name.of("..");
 
@@ -162,7 +168,9 @@ final class UnlinkRenameOperations {
             boolean mayBeLookedUp =
                     command.command() instanceof RenameCommand
                             || kept.hasMissed()
-                            || !locked.isMadeHere();
+                            || !locked.isMadeHere()
+                            || (command.timeNs() - victim.btimeNs() > TEMPORARY_NS
+                                    && !delegation.isRemovingMany(call));
             boolean keeps = mayKeep(victim) && victim.linkCount() == 1 && mayBeLookedUp;
             boolean staysOpen = keeps || locked.handles.isOpen();
             boolean pinsNow = staysOpen && locked.handles.isPinUncertain();
@@ -284,12 +292,18 @@ final class UnlinkRenameOperations {
         reply.getResultsList().forEach(result -> notePin(CommandCodec.decode(result), lookedUp));
     }
 
-    /** The command pins a file that has come under the name since the lookup. */
+    /**
+     * Notes a pinned file that has lost its last name. The command itself pins a file that has come
+     * under the name since the lookup.
+     */
     private void notePin(CommandOutcome done, @Nullable InodeId lookedUp) {
         if (done.unlinked() != null
                 && done.inode() instanceof Attributes victim
-                && Orphans.isPinnedByRemoval(victim, lookedUp)) {
-            kept.onPinSent(victim.inode());
+                && victim.linkCount() == 0) {
+            kept.onUnnamed(victim);
+            if (Orphans.isPinnedByRemoval(victim, lookedUp)) {
+                kept.onPinSent(victim.inode());
+            }
         }
     }
 

@@ -73,11 +73,11 @@ public final class Vfs implements FileSystem {
     private final NamespaceWriter writer;
     private final MetadataCache cache;
     private final FileData data;
-    private final FileStates states;
+    private final FileStates states = new FileStates();
 
     private final Handles handles = new Handles();
     private final KernelNames kernelNames;
-    private final LatestLookups lookups = new LatestLookups();
+    private final LatestLookups lookups;
     private final MovedFiles moved;
     private final KernelCache kernel;
     private final InodeId root;
@@ -133,18 +133,19 @@ public final class Vfs implements FileSystem {
         this.kernel = new RootedKernelCache(kernelCache, root);
         var meta = new NamespaceClient(session, writer::drain, writer::awaitDecided);
         this.kernelNames = kernelNames(session, leases, cache, kernel);
+        this.lookups = new LatestLookups(kernel);
         this.moved = new MovedFiles(lookups, kernel);
         this.leases = leases;
         this.writer = writer;
         this.cache = cache;
         this.data = data;
         int chunkBytes = session.volume().getChunkBytes();
-        this.states = new FileStates();
+
         this.reader = new InodeReader(leases, writer, cache, data, states, meta, kernelNames);
         this.access = new InodeAccess(leases, states, reader);
         var pins = new Pins(leases, writer, cache, data, states, access);
         this.sizes = new WriteBacks(writer, data, states, pins);
-        this.kept = new UnlinkGrace(states, pins);
+        this.kept = new UnlinkGrace(states, pins, kernel);
         this.openPins = new OpenFilePins(writer, states, handles, kept);
         var unsent = new UnsentUsage(writer, data, states, sizes, kept);
         this.quotas = new MountQuotas(session, reader, unsent, cache::path);

@@ -1,6 +1,8 @@
 package org.keelfs.fuse.kernel;
 
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.client.api.DirectorySink;
 import org.keelfs.client.api.Entry;
@@ -12,6 +14,9 @@ import org.keelfs.model.Name;
 
 /** Packs directory entries into the body of a reply. One thread uses it for one request. */
 final class DirectoryPacker implements DirectorySink {
+    /** The directories whose attributes are packed, and which the kernel therefore learns. */
+    final List<InodeId> directories = new ArrayList<>();
+
     private final ByteBuffer out;
     private final int start;
     private final int end;
@@ -48,6 +53,9 @@ final class DirectoryPacker implements DirectorySink {
         if (plus) {
             if (entry != null) {
                 Encoder.entry(out, at, entry, mayKeepNames);
+                if (type == FileType.DIRECTORY && !inode.equals(InodeId.ROOT)) {
+                    directories.add(inode);
+                }
             } else {
                 Encoder.clear(out, at, EntryOut.SIZE);
             }

@@ -2,6 +2,8 @@ package org.keelfs.fuse.kernel;
 
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -48,7 +50,7 @@ import org.keelfs.model.Name;
 
 /**
  * Decodes a request, calls the file system, and encodes the answer: one method for each opcode.
- * Each returns the length of the reply's body. Thread-safe, without state.
+ * Each returns the length of the reply's body. Thread-safe.
  */
 final class Dispatch {
     /** Returned instead of a length when the request gets no reply. */
@@ -73,6 +75,9 @@ final class Dispatch {
     private final Negotiation negotiation;
 
     private final boolean mayKeepAbsences;
+
+    /** The directories that the kernel knows, apart from the root. */
+    private final Set<InodeId> directories = ConcurrentHashMap.newKeySet();
 
     Dispatch(FileSystem fs, KernelCache kernel, Inspector inspector, Negotiation negotiation) {
         this.fs = fs;
@@ -170,7 +175,7 @@ final class Dispatch {
             case Opcode.LOOKUP, Opcode.MKNOD, Opcode.MKDIR, Opcode.SYMLINK, Opcode.LINK -> {
                 long inode = x.reply().getLong(body + EntryOut.NODEID);
                 if (inode != 0) {
-                    fs.forget(new InodeId(inode), 1);
+                    forget(new InodeId(inode), 1);
                 }
             }
             case Opcode.SETATTR -> {
@@ -181,7 +186,27 @@ final class Dispatch {
         }
     }
 
+    /** Whether a request concerns only a directory of the live volume, and none of its entries. */
+    boolean isAboutDirectory(Exchange x) {
+        return switch (x.opcode()) {
+            case Opcode.GETATTR,
+                    Opcode.STATX,
+                    Opcode.SETATTR,
+                    Opcode.ACCESS,
+                    Opcode.GETXATTR,
+                    Opcode.LISTXATTR,
+                    Opcode.OPENDIR,
+                    Opcode.READDIR,
+                    Opcode.READDIRPLUS ->
+                    directories.contains(x.inode()) && !x.inode().isInSnapshot();
+            default -> false;
+        };
+    }
+
     private int entry(Exchange x, Entry entry) {
+        if (entry.attributes().isDirectory() && entry.attributes().inode().value() != ROOT) {
+            directories.add(entry.attributes().inode());
+        }
         return Encoder.entry(x.reply(), Exchange.BODY_AT, entry, mayKeepNames());
     }
 
@@ -228,15 +253,20 @@ final class Dispatch {
     }
 
     private int forget(Exchange x) {
-        fs.forget(x.inode(), x.longAt(ForgetIn.NLOOKUP));
+        forget(x.inode(), x.longAt(ForgetIn.NLOOKUP));
         return NO_REPLY;
+    }
+
+    private void forget(InodeId inode, long lookups) {
+        directories.remove(inode);
+        fs.forget(inode, lookups);
     }
 
     private int batchForget(Exchange x) {
         int count = x.intAt(BatchForgetIn.COUNT);
         for (int i = 0; i < count; i++) {
             int at = BatchForgetIn.SIZE + i * BatchForgetIn.ONE_SIZE;
-            fs.forget(
+            forget(
                     new InodeId(x.longAt(at + BatchForgetIn.ONE_NODEID)),
                     x.longAt(at + BatchForgetIn.ONE_NLOOKUP));
         }
@@ -478,6 +508,7 @@ final class Dispatch {
         }
         fs.readDirectory(
                 call, x.inode(), x.longAt(ReadIn.FH), x.longAt(ReadIn.OFFSET), plus, packer);
+        directories.addAll(packer.directories);
         return packer.length();
     }
 

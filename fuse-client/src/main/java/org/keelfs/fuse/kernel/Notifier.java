@@ -54,6 +54,9 @@ final class Notifier implements KernelCache {
      */
     private static final int REFRESHES_MAX = 256;
 
+    /** Large enough for the configuration files that containers mount one by one. */
+    private static final long UNPRUNED_BYTES_MAX = 16L << 20;
+
     private static final long ALL_PAGES = 0;
     private static final long ATTRIBUTES_ONLY = -1;
     private static final int END_WAIT_S = 10;
@@ -71,6 +74,7 @@ final class Notifier implements KernelCache {
     private final NativeBuffer attributesBuffer = new NativeBuffer(NativeBuffer.PAGE);
     private volatile @Nullable Device device;
     private volatile boolean mapsDirectHandles;
+    private volatile boolean canPrune;
 
     /**
      * @param threads a pool of platform threads without a limit, ended by {@link #end}
@@ -86,6 +90,7 @@ final class Notifier implements KernelCache {
     /** Sets the connection to the kernel. */
     void connect(Device to, Negotiation negotiation) {
         mapsDirectHandles = negotiation.has(InitFlag.DIRECT_IO_ALLOW_MMAP);
+        canPrune = negotiation.kernelMinor() >= Notify.PRUNE_MINOR;
         device = to;
     }
 
@@ -106,6 +111,26 @@ final class Notifier implements KernelCache {
     public synchronized boolean invalidateAttributes(InodeId inode) {
         return threads.isShutdown()
                 || isKnown(inode, sendInode(attributesBuffer, inode, ATTRIBUTES_ONLY, 0));
+    }
+
+    /**
+     * The kernel also keeps an inode for an expired name, for example after another mount has
+     * renamed the file. Older kernels cannot be told to drop such names, so only small files count
+     * there.
+     */
+    @Override
+    public synchronized boolean isReferenced(InodeId inode, long bytes) {
+        if (device == null || threads.isShutdown() || (!canPrune && bytes > UNPRUNED_BYTES_MAX)) {
+            return false;
+        }
+        if (canPrune) {
+            ByteBuffer body = attributesBuffer.bytes();
+            Encoder.clear(body, OutHeader.SIZE, Notify.PRUNE_SIZE);
+            body.putInt(OutHeader.SIZE, 1)
+                    .putLong(OutHeader.SIZE + Notify.PRUNE_SIZE, inode.value());
+            report(send(attributesBuffer, Notify.PRUNE, Notify.PRUNE_SIZE + Long.BYTES), inode);
+        }
+        return sendInode(attributesBuffer, inode, ATTRIBUTES_ONLY, 0) == 0;
     }
 
     private static boolean isKnown(InodeId inode, int result) {

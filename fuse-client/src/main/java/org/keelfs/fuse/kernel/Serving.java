@@ -111,6 +111,11 @@ final class Serving {
                 return false;
             }
             Errno errno = failures.errno(x, e);
+            if (errno == Errno.ESTALE
+                    && dispatch.isAboutDirectory(x)
+                    && requests.retries.reachesProgram(x.pid())) {
+                errno = Errno.ENOENT; // As for a removed working directory on a local disk.
+            }
             beforeAnswer(x, errno);
             x.replyError(errno);
             count(x, 0);

@@ -89,4 +89,9 @@ final class StaleRetries {
         Retry retry = retries.get(thread);
         return !call.isNeverRepeated() && (retry == null || !retry.call.mayBe(call));
     }
+
+    /** Whether ESTALE would now reach a program that has used a path or a descriptor. */
+    boolean reachesProgram(int thread) {
+        return calls.apply(thread).isOrdinary() && !repeats(thread);
+    }
 }

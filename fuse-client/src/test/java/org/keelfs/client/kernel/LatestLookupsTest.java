@@ -8,6 +8,7 @@ import org.junit.jupiter.api.function.Executable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.api.Call;
+import org.keelfs.client.lease.KernelCache;
 import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
 
@@ -18,7 +19,7 @@ final class LatestLookupsTest {
     private static final Call ONE = new Call(Caller.ROOT, 1, 0, true);
     private static final Call TWO = new Call(Caller.ROOT, 2, 0, true);
 
-    private final LatestLookups lookups = new LatestLookups();
+    private final LatestLookups lookups = new LatestLookups(KernelCache.NONE);
 
     private static void assertStale(Executable check) {
         assertEquals(Errno.ESTALE, assertThrows(FsException.class, check).errno());

@@ -377,7 +377,7 @@ final class TwoMountsTest {
                     print <$f>;
                 ' $A $B
                 """;
-        assertEquals("old\nStale file handle\nnew\n", shell(script).orThrow());
+        assertEquals("old\nold\nnew\n", shell(script).orThrow());
     }
 
     @Test

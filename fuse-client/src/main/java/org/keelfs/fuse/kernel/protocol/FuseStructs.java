@@ -422,6 +422,15 @@ public interface FuseStructs {
         int INVAL_INODE = 2;
         int INVAL_ENTRY = 3;
 
+        /** Drops the unused names of inodes. */
+        int PRUNE = 9;
+
+        /** The protocol version that has PRUNE, in Linux 6.18. */
+        int PRUNE_MINOR = 45;
+
+        /** struct fuse_notify_prune_out, which begins with the count; the nodeids follow it. */
+        int PRUNE_SIZE = 16;
+
         /** struct fuse_notify_inval_inode_out. */
         int INVAL_INODE_SIZE = 24;
 
