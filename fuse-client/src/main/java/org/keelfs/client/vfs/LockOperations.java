@@ -1,5 +1,7 @@
 package org.keelfs.client.vfs;
 
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.WaitRank;
@@ -17,6 +19,14 @@ import org.slf4j.LoggerFactory;
 /** flock(2), fcntl(2) and OFD locks. */
 final class LockOperations {
     private static final Logger LOG = LoggerFactory.getLogger(LockOperations.class);
+
+    /**
+     * The release of a closed file's flock reaches the server within this time, even on a busy
+     * host.
+     */
+    private static final long RELEASE_NS = TimeUnit.MILLISECONDS.toNanos(200);
+
+    private static final long FIRST_PAUSE_NS = TimeUnit.MILLISECONDS.toNanos(2);
 
     private final FileLocks locks;
     private final NamespaceWriter names;
@@ -56,7 +66,31 @@ final class LockOperations {
         }
         if (!locks.tryLock(want)) {
             beforeAsking(call, inode);
-            locks.lock(want);
+            lockAtServer(want);
+        }
+    }
+
+    /**
+     * Repeats a refused flock for a moment. The kernel reports the last close(2) of a file only
+     * after that call has returned, so the lock of another mount may be about to end. fcntl locks
+     * end within close(2), and databases poll with them.
+     */
+    private void lockAtServer(LockWant want) {
+        long beganNs = System.nanoTime();
+        for (long pauseNs = FIRST_PAUSE_NS; ; pauseNs *= 2) {
+            try {
+                locks.lock(want);
+                return;
+            } catch (FsException e) {
+                long leftNs = RELEASE_NS - (System.nanoTime() - beganNs);
+                if (e.errno() != Errno.EAGAIN
+                        || want.kind() != LockKind.FLOCK
+                        || leftNs <= 0
+                        || Thread.currentThread().isInterrupted()) {
+                    throw e;
+                }
+                LockSupport.parkNanos(Math.min(pauseNs, leftNs));
+            }
         }
     }
 
