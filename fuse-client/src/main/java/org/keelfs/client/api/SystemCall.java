@@ -48,6 +48,7 @@ public record SystemCall(String registers) {
                     : Set.of(61, 52, 55, 7, 10, 13, 16, 29, 200);
 
     private static final int OPEN_BY_HANDLE_AT = IS_X86 ? 304 : 265;
+    private static final int PWRITEV2 = IS_X86 ? 328 : 287;
     private static final int LSEEK = IS_X86 ? 8 : 62;
 
     /** read, pread64, readv, preadv and preadv2. */
@@ -94,6 +95,16 @@ public record SystemCall(String registers) {
         return RENAMES.contains(number());
     }
 
+    /** The flags that were passed to pwritev2(2); 0 for any other call. */
+    public long writeFlags() {
+        return number() == PWRITEV2 ? argument(5) : 0;
+    }
+
+    private long argument(int index) {
+        return Long.parseUnsignedLong(
+                registers.split(" ", FIELDS)[1 + index].substring("0x".length()), 16);
+    }
+
     /** Whether this is lseek(2). */
     public boolean isSeek() {
         return number() == LSEEK;
@@ -104,8 +115,7 @@ public record SystemCall(String registers) {
         if (!isSeek() && !READS.contains(number())) {
             return OptionalInt.empty();
         }
-        String register = registers.split(" ", FIELDS)[1].substring("0x".length());
-        return OptionalInt.of((int) Long.parseUnsignedLong(register, 16));
+        return OptionalInt.of((int) argument(0));
     }
 
     /** Whether the call surely has no directory locked while it asks for attributes. */

@@ -11,6 +11,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.BoundedMap;
 import org.keelfs.client.api.Job;
 import org.keelfs.client.api.OpenFlags;
+import org.keelfs.client.kernel.AppendFlags;
 import org.keelfs.model.InodeId;
 
 /** Open handles by number. Numbers of before a restart are unknown. */
@@ -28,6 +29,8 @@ public final class Handles {
 
         /** Whether the kernel may keep pages that it reads or writes through this handle. */
         public final boolean cached;
+
+        public final AppendFlags appendFlags = new AppendFlags();
 
         /** Guarded by the lock of the inode's FileState. */
         public int errorsSeen;

@@ -90,6 +90,11 @@ public final class KernelAttributes {
         return pages.mayExist() && !isUnchangedSinceOpen.getAsBoolean();
     }
 
+    /** Whether no other mount can have changed the file since the kernel had its attributes. */
+    public boolean areCurrent() {
+        return view.get().isUnchanged.getAsBoolean();
+    }
+
     /** A write through the page cache is about to extend the file to this size. */
     public void onCachedAppend(Call call, KernelCache kernel, long end) {
         lastAppend = new CachedAppend(end, System.nanoTime(), call.pid(), kernel.watchReply());

@@ -242,7 +242,37 @@ final class FileOperations {
      * Returns the offset of the written bytes. At the end of a quota the limit of the buffer is
      * lowered to what was written.
      */
-    long write(Call call, Write write) {
+    long write(Call call, Write asked) {
+        FileHandle open = asked.fromPageCache ? null : handles.file(asked.handle);
+        FileState state = open == null ? null : states.ifPresent(asked.inode);
+        if (open == null || state == null) {
+            return writeAsGiven(call, asked);
+        }
+        boolean isAtEnd =
+                state.ownedOrNull() instanceof OwnedFile file && file.size() == asked.offset;
+        int flags =
+                open.appendFlags.correct(
+                        call, asked.flags, asked.offset, isAtEnd, state.inKernel.areCurrent());
+        int start = asked.source.position();
+        long at =
+                writeAsGiven(
+                        call,
+                        new Write(
+                                asked.inode,
+                                asked.handle,
+                                asked.offset,
+                                asked.source,
+                                flags,
+                                asked.killSuidGid,
+                                false));
+        open.appendFlags.onWritten(
+                flags,
+                asked.offset + asked.source.limit() - start,
+                () -> leases.watch(asked.inode));
+        return at;
+    }
+
+    private long writeAsGiven(Call call, Write write) {
         boolean sync = (write.flags & (OpenFlags.SYNC | OpenFlags.DATA_SYNC)) != 0;
         if (sync) {
             call.beforeWait(WaitRank.SERVER);
