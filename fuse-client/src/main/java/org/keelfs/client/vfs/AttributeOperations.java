@@ -398,13 +398,17 @@ final class AttributeOperations {
 
     /** FS_IOC_SETFLAGS: sets all flags, such as immutable and append-only. */
     void setInodeFlags(Call call, InodeId inode, int flags) {
-        call.beforeWait(WaitRank.OTHER_MOUNT);
         var set =
                 new SetAttributesCommand(
                         inode, null, null, null, null, null, null, flags, false, false, false,
                         false, 0);
+        IssuedCommand command = writer.issue(call.caller(), set);
+        if (writer.tryLocal(call.job(), command) != null) {
+            return;
+        }
+        call.beforeWait(WaitRank.OTHER_MOUNT);
         try (NamespaceWriter.PendingChange _ = writer.change(List.of(inode))) {
-            var _ = writer.submitOne(call.job(), writer.issue(call.caller(), set));
+            var _ = writer.submitOne(call.job(), command);
         }
     }
 

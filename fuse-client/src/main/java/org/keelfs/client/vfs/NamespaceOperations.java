@@ -467,10 +467,11 @@ final class NamespaceOperations {
             Call call, InodeId inode, InodeId parent, Name name, boolean needsServer) {
         checkLength(name);
         IssuedCommand command = writer.issue(call.caller(), new LinkCommand(inode, parent, name));
-        CommandOutcome local =
-                !needsServer && delegation.beforeChange(call, parent, parent)
-                        ? writer.tryLocal(call.job(), command)
-                        : null;
+        boolean mayDecide = !needsServer && delegation.beforeChange(call, parent, parent);
+        if (mayDecide && leases.covers(parent, LeaseMode.WRITE)) {
+            ahead.beforeChange(call, inode);
+        }
+        CommandOutcome local = mayDecide ? writer.tryLocal(call.job(), command) : null;
         if (local != null) {
             return entry(parent, name, reader.overlay(local.inodeOrThrow()));
         }

@@ -346,6 +346,9 @@ final class UnlinkRenameOperations {
             GrantWatch grants) {
         Attributes source = names.find(call, oldParent, oldName);
         Attributes victim = findOrNull(call, newParent, newName);
+        if (!source.isDirectory() && leases.covers(oldParent, LeaseMode.WRITE)) {
+            prefetcher.beforeChange(call, source.inode());
+        }
         InodeId lookedUp = victim == null ? newParent : victim.inode();
 
         var command = new RenameCommand(oldParent, oldName, newParent, newName, flags, lookedUp);

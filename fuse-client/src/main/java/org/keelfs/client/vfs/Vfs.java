@@ -440,6 +440,7 @@ public final class Vfs implements FileSystem {
 
     @Override
     public void setInodeFlags(Call call, InodeId inode, int flags) {
+        ahead.beforeChange(call, in(inode));
         attributes.setInodeFlags(jobs.admit(call), in(inode), flags);
     }
 
@@ -460,11 +461,13 @@ public final class Vfs implements FileSystem {
     @Override
     public void setXattr(
             Call call, InodeId inode, Name name, byte[] value, int flags, boolean killSgid) {
+        ahead.beforeChange(call, in(inode));
         xattrs.set(jobs.admit(call), in(inode), name, value, flags, killSgid);
     }
 
     @Override
     public void removeXattr(Call call, InodeId inode, Name name) {
+        ahead.beforeChange(call, in(inode));
         xattrs.remove(jobs.admit(call), in(inode), name);
     }
 
