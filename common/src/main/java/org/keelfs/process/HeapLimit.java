@@ -55,9 +55,7 @@ public final class HeapLimit {
             return;
         }
         long heap = heapMib == 0 ? bytes() : (long) heapMib << 20;
-        long memory =
-                ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class)
-                        .getTotalMemorySize();
+        long memory = memoryBytes();
         if (heap + bufferBytes > memory) {
             throw new FsException(
                     Errno.EINVAL,
@@ -91,5 +89,25 @@ public final class HeapLimit {
                     "%1$s needs %2$dM, which is more than half of the heap (%3$dM): lower %1$s, or raise heap"
                             .formatted(setting, Math.ceilDiv(neededBytes, 1 << 20), bytes() >> 20));
         }
+    }
+
+    /**
+     * Refuses to start a process that the kernel would later kill for lack of memory.
+     *
+     * @param neededBytes the size to which the process grows under load
+     * @throws FsException EINVAL if the host or the cgroup has less memory
+     */
+    public static void requireMemory(long neededBytes) {
+        if (neededBytes > memoryBytes()) {
+            throw new FsException(
+                    Errno.EINVAL,
+                    "this process needs %dM with its buffers, but its host or cgroup has only %dM: raise the memory limit"
+                            .formatted(Math.ceilDiv(neededBytes, 1 << 20), memoryBytes() >> 20));
+        }
+    }
+
+    private static long memoryBytes() {
+        return ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class)
+                .getTotalMemorySize();
     }
 }

@@ -30,7 +30,7 @@ public record DataConfig(
     /**
      * Memory of a mount besides its sectors: the JVM, network buffers, and some thousand inodes.
      */
-    private static final long OTHER_BYTES = 240L << 20;
+    public static final long OTHER_BYTES = 240L << 20;
 
     /** The clean cache keeps this much in any case: the read-ahead of two readers. */
     private static final long CLEAN_BYTES_MIN = 2 * READ_AHEAD_BYTES_MAX;

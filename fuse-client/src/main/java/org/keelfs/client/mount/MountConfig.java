@@ -157,6 +157,7 @@ public record MountConfig(
     /** Gives this process the memory of these settings, or refuses them: {@link HeapLimit}. */
     public void applyMemoryLimits() throws IOException {
         HeapLimit.apply(heapMib, writeBufferBytes + cleanCacheBytes);
+        HeapLimit.requireMemory(writeBufferBytes + cleanCacheBytes + DataConfig.OTHER_BYTES);
         HeapLimit.requireFits("inodes-max", inodesMax * INODE_BYTES);
     }
 
