@@ -16,6 +16,8 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Pins the FUSE requests and RPCs of common jobs, as {@code keelfs trace} shows them. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -154,6 +156,34 @@ final class CallCountsTest {
                         "open(F, q(+<:unix), qq($A/database)) if $_ == 1; sysread(F, $x, 4096) == 4096 or die");
         assertEquals(1.0 / TIMES, calls.get("A fuse OPEN"));
         assertAtMost(calls, "A", "");
+    }
+
+    /** A mount gets the leases in batches, and queues the changes. */
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "chmod -R g+w t",
+                "chown -R 7:7 t",
+                "touch t/*",
+                "setfattr -n user.a -v b t/*",
+                "setfattr -x user.old t/*",
+                "chattr -R +d t",
+                "cp -al t u",
+                "mkdir u; mv t/* u",
+                "rm -r t"
+            })
+    void changesOfAllFilesThatAnotherMountMade(String tool) {
+        String tree = "tree" + Integer.toHexString(tool.hashCode());
+        run(
+                "mkdir -p %1$s/t; cd %1$s; touch t/{1001..1200}; setfattr -n user.old t/*; sync t"
+                        .formatted(tree));
+        var calls =
+                trace(
+                        "B",
+                        "if ($_ == 1) { system(qq(set -e; cd $B/%s; %s; sync .)) == 0 or die }"
+                                .formatted(tree, tool));
+        assertTrue(calls.containsKey("B rpc SUBMIT"), calls.toString());
+        assertAtMost(calls, "B rpc", "");
     }
 
     @Test

@@ -354,11 +354,11 @@ final class TwoMountsTest {
     }
 
     /**
-     * An O_PATH handle stands for a name that the kernel took for valid for too long. Opened
-     * through it, the replaced file must not show its old content.
+     * An O_PATH descriptor has no name that the kernel could look up again after ESTALE, so it
+     * keeps its file for a moment, as on a local disk.
      */
     @Test
-    void aReplacedFileCannotBeOpenedWithoutLookingItsNameUp() {
+    void aFileThatAnotherMountReplacedIsReachedOnlyThroughAnOldDescriptor() {
         String script =
                 """
                 echo old > $A/name
