@@ -1,11 +1,13 @@
 package org.keelfs.config;
 
+import java.math.BigDecimal;
+import java.math.RoundingMode;
 import java.util.List;
 import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Times and sizes as commands and settings take them: a whole number and a unit. Immutable. */
+/** Times and sizes as commands and settings take them: a number and a unit. Immutable. */
 public enum Quantity {
     /** In milliseconds. */
     TIME(
@@ -18,10 +20,13 @@ public enum Quantity {
                     new Unit("h", 3_600_000),
                     new Unit("d", 86_400_000))),
 
-    /** In bytes. The units are powers of 1,024, in any case. {@code MiB} is {@code M}. */
+    /**
+     * In bytes. The units are powers of 1,024, in any case. {@code Mi} and {@code MiB} are {@code
+     * M}. The number may have a fraction, as in {@code 1.5G}.
+     */
     SIZE(
             "size",
-            "512B, 64K, 200M, 1G or 2T",
+            "512B, 64K, 200M, 1.5G or 10Gi",
             List.of(
                     new Unit("B", 1),
                     new Unit("K", 1L << 10),
@@ -31,7 +36,10 @@ public enum Quantity {
 
     private record Unit(String symbol, long factor) {}
 
-    private static final Pattern NUMBER_AND_UNIT = Pattern.compile("([0-9]+)([A-Za-z]+)");
+    private static final Pattern NUMBER_AND_UNIT =
+            Pattern.compile("([0-9]+(?:\\.[0-9]+)?)([A-Za-z]+)");
+
+    private static final long MIB = 1L << 20;
 
     private final String noun;
     private final String examples;
@@ -46,30 +54,40 @@ public enum Quantity {
     }
 
     /**
-     * Reads a text such as {@code 2h} or {@code 200M}, and returns milliseconds or bytes.
+     * Reads a text such as {@code 2h} or {@code 1.5G}, and returns milliseconds or bytes.
      *
      * @throws IllegalArgumentException with a message for the user
      */
     public long parse(String text) {
-        String size = text.toUpperCase(Locale.ROOT).replaceFirst("(?<=[KMGT])IB$", "");
+        if (this == TIME && text.matches("[0-9]+[.,][0-9]+[a-zA-Z]+")) {
+            throw new IllegalArgumentException(
+                    "'%s' is not a whole number: use a smaller unit".formatted(text));
+        }
+        String size = text.toUpperCase(Locale.ROOT).replaceFirst("(?<=[KMGT])IB?$", "");
         Matcher match = NUMBER_AND_UNIT.matcher(this == SIZE ? size : text);
         if (match.matches()) {
             for (Unit unit : units) {
                 if (unit.symbol.equals(match.group(2))) {
                     try {
-                        return Math.multiplyExact(Long.parseLong(match.group(1)), unit.factor);
-                    } catch (NumberFormatException | ArithmeticException e) {
+                        return multiply(new BigDecimal(match.group(1)), unit);
+                    } catch (ArithmeticException e) {
                         throw new IllegalArgumentException("'" + text + "' is too large", e);
                     }
                 }
             }
         }
-        if (text.matches("[0-9]+[.,][0-9]+[a-zA-Z]+")) {
-            throw new IllegalArgumentException(
-                    "'%s' is not a whole number: use a smaller unit".formatted(text));
-        }
         throw new IllegalArgumentException(
                 "'%s' is not a %s with a unit, such as %s".formatted(text, noun, examples));
+    }
+
+    /**
+     * Rounds a fraction of G or T up to whole MiB, so that {@code 1.2G} also suits block devices
+     * and the settings that count in MiB. Other fractions are rounded up to whole bytes.
+     */
+    private static long multiply(BigDecimal number, Unit unit) {
+        long step = unit.factor % (1L << 30) == 0 ? MIB : 1;
+        BigDecimal steps = number.multiply(BigDecimal.valueOf(unit.factor / step));
+        return Math.multiplyExact(steps.setScale(0, RoundingMode.CEILING).longValueExact(), step);
     }
 
     /** Writes milliseconds or bytes in the largest unit that keeps the number whole. */

@@ -79,6 +79,13 @@ class ConfigFileTest {
                 ConfigFile.load(file(""), Measured.class, Map.of()));
     }
 
+    @ParameterizedTest
+    @CsvSource({"1.5G, 1536", "10Gi, 10240", "0.5gib, 512", "1.2G, 1229", "2048Ki, 2"})
+    void aSizeMayHaveAFractionOrABinarySuffix(String size, int mib) throws IOException {
+        assertEquals(
+                mib, ConfigFile.load(file("cache: " + size), Measured.class, Map.of()).cacheMib());
+    }
+
     @Test
     void theStrongerSourceWins() throws IOException {
         Path file = file("heal-after: 7ms\ncache: 1G\nbuffer: 1K\nscrub: 3d");
@@ -96,7 +103,8 @@ class ConfigFileTest {
                     """
         heal-after: 7200 | 'heal-after': '7200' is not a time with a unit, such as 500ms, 90s, 30m, 2h or 1d
         heal-after: 2M | 'heal-after': '2M' is not a time with a unit, such as 500ms, 90s, 30m, 2h or 1d
-        cache: 1.5G | 'cache': '1.5G' is not a whole number: use a smaller unit
+        heal-after: 1.5h | 'heal-after': '1.5h' is not a whole number: use a smaller unit
+        cache: 1,5G | 'cache': '1,5G' is not a size with a unit, such as 512B, 64K, 200M, 1.5G or 10Gi
         heal-after: 2d | 'heal-after' must be 1ms to 1d, not 2d
         buffer: 16777216T | 'buffer': '16777216T' is too large
         buffer: 99999999999999999999B | 'buffer': '99999999999999999999B' is too large

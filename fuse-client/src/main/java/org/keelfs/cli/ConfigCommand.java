@@ -21,7 +21,7 @@ final class ConfigCommand {
             name = "describe",
             description = {
                 "Prints all settings of a process with their defaults, as a configuration file.",
-                "Times have a unit ms, s, m, h or d, and sizes B, K, M, G or T.",
+                "Times have a unit ms, s, m, h or d, and sizes B, K, M, G or T, as in 1.5G or 10Gi.",
                 "The environment overrides the file: KEELFS_LEASE_TERM=30s sets lease-term."
             })
     static final class Describe implements Callable<Integer> {

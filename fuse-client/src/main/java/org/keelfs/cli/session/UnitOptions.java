@@ -39,7 +39,7 @@ public final class UnitOptions {
     public static final class PartSize implements ITypeConverter<Long> {
         @Override
         public Long convert(String text) {
-            return text.matches("0[BKM]?") ? 0 : parse(Quantity.SIZE, text, "64M");
+            return text.matches("(?i)0(B|[KMGT](iB?)?)?") ? 0 : parse(Quantity.SIZE, text, "64M");
         }
     }
 

@@ -16,7 +16,19 @@ final class UnitOptionsTest {
         assertEquals(1_500, new UnitOptions.Rate().convert("1500B"));
         assertEquals(Duration.ofMinutes(90), new UnitOptions.Time().convert("90m"));
         for (String wrong :
-                List.of("", "0", "M", "-1M", "1.5G", "1h", "99999999999", "64", "0M", "2T")) {
+                List.of(
+                        "",
+                        "0",
+                        "M",
+                        "-1M",
+                        "1.G",
+                        "1Bi",
+                        "0.0G",
+                        "1h",
+                        "99999999999",
+                        "64",
+                        "0M",
+                        "2T")) {
             assertThrows(
                     TypeConversionException.class,
                     () -> new UnitOptions.Rate().convert(wrong),
@@ -28,5 +40,14 @@ final class UnitOptionsTest {
                     () -> new UnitOptions.Time().convert(wrong),
                     wrong);
         }
+    }
+
+    @Test
+    void everySizeMayHaveAFractionOrABinarySuffix() {
+        assertEquals(1_536L << 20, new UnitOptions.Rate().convert("1.5G"));
+        assertEquals(10L << 30, new UnitOptions.DeviceSize().convert("10Gi"));
+        assertEquals(1_229, new UnitOptions.Mebibytes().convert("1.2Gi"));
+        assertEquals(1_536, new UnitOptions.PartSize().convert("1.5K"));
+        assertEquals(0, new UnitOptions.PartSize().convert("0Mi"));
     }
 }
