@@ -1,5 +1,6 @@
 package org.keelfs.cli.volume;
 
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -7,8 +8,10 @@ import org.keelfs.base.Plural;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
+import org.keelfs.cli.output.Table;
 import org.keelfs.cli.session.AdminConnection;
 import org.keelfs.cli.session.AdminOptions;
+import org.keelfs.report.Units;
 import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
 import org.keelfs.wire.proto.MetadataProto.VolumeRemoval;
 import org.keelfs.wire.proto.MetadataProto.VolumeReply;
@@ -28,6 +31,9 @@ public final class VolumeListing {
     /**
      * @param owner of a private volume; else null
      * @param state "active" or "removing"
+     * @param usedBytes the sizes of all files, without replicas and snapshots; null during a
+     *     removal, and from a server of release 0.2.0
+     * @param used {@code usedBytes} for people, such as "1.5 GiB"
      */
     private record ListedVolume(
             String name,
@@ -37,7 +43,9 @@ public final class VolumeListing {
             long root,
             boolean isPrivate,
             @Nullable String owner,
-            String state) {
+            String state,
+            @Nullable Long usedBytes,
+            @Nullable String used) {
         static ListedVolume of(VolumeInfo volume, String state) {
             boolean isPrivate = !volume.getOwner().isEmpty();
             return new ListedVolume(
@@ -48,7 +56,9 @@ public final class VolumeListing {
                     volume.getRoot(),
                     isPrivate,
                     isPrivate ? volume.getOwner() : null,
-                    state);
+                    state,
+                    volume.hasUsedBytes() ? volume.getUsedBytes() : null,
+                    volume.hasUsedBytes() ? Units.bytes(volume.getUsedBytes()) : null);
         }
     }
 
@@ -69,7 +79,11 @@ public final class VolumeListing {
                                 Plural.of(removal.getRemovedFiles(), "file")));
     }
 
-    @Command(name = "list", description = "Lists the volumes, also those that are being removed.")
+    @Command(
+            name = "list",
+            footer = "%nExample: keelfs volume list --json",
+            description =
+                    "Lists the volumes with their space in use, also those that are being removed.")
     static final class ListVolumes implements Callable<Integer> {
         @Mixin AdminOptions admin = new AdminOptions();
 
@@ -96,19 +110,22 @@ public final class VolumeListing {
                                 .toList());
                 return ExitCode.OK;
             }
+            var table = new Table().right("USED").left("VOLUME");
             for (VolumeInfo volume : all.getVolumesList()) {
-                String owner =
-                        volume.getOwner().isEmpty()
-                                ? ""
-                                : " (private, owner " + volume.getOwner() + ")";
-                System.out.println(Printable.of(volume.getName() + owner));
+                ListedVolume listed = ListedVolume.of(volume, "active");
+                String owner = listed.isPrivate() ? " (private, owner " + listed.owner() + ")" : "";
+                table.add(Objects.requireNonNullElse(listed.used(), "-"), listed.name() + owner);
             }
-            all.getRemovalsList().forEach(removal -> System.out.println(describe(removal)));
+            all.getRemovalsList().forEach(removal -> table.add("-", describe(removal)));
+            table.print();
             return ExitCode.OK;
         }
     }
 
-    @Command(name = "info", description = "Shows one volume.")
+    @Command(
+            name = "info",
+            footer = "%nExample: keelfs volume info main",
+            description = "Shows one volume.")
     static final class ShowVolume implements Callable<Integer> {
         @Mixin AdminOptions admin = new AdminOptions();
 
@@ -136,6 +153,7 @@ public final class VolumeListing {
                     volume.chunkBytes(),
                     volume.root(),
                     volume.isPrivate() ? "yes" : "no");
+            System.out.println("used: " + Objects.requireNonNullElse(volume.used(), "-"));
             if (volume.owner() != null) {
                 System.out.println("owner: " + Printable.of(volume.owner()));
             }

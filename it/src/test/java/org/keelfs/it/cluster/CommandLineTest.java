@@ -548,7 +548,7 @@ final class CommandLineTest {
     void statusAndVolumesAreShown() {
         // Other tests restart the node. It is then compared with others for some seconds.
         awaitStatus("(?s)healthy.*node1 .* up .*");
-        assertTrue(cluster.admin("volume", "list").orThrow().contains("main\n"));
+        assertTrue(cluster.admin("volume", "list").orThrow().contains("B  main\n"));
         String info = cluster.admin("volume", "info", "main").orThrow();
         assertTrue(info.contains("replicas: 1"), info);
         assertRefused(6, cluster.admin("volume", "create", "main", "--replicas", "1"), "main");

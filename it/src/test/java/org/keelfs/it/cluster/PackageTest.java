@@ -186,7 +186,7 @@ final class PackageTest {
             keelfs node maintenance "$node" --stop --json | grep -F "$node"
             timeout 60 sh -c 'until keelfs heal status; do sleep 1; done'
             keelfs volume create other
-            keelfs volume list | grep -x other
+            keelfs volume list | grep ' other$'
             keelfs volume info other
             keelfs config describe mount | grep metadata-port
             keelfs pki issue laptop=client

@@ -169,6 +169,8 @@ final class LimitedMountTest {
       alice keelfs volume remove diary --yes
       admin volume list
       """);
-        assertEquals("main\ndiary (private, owner alice)\nmain\n", listed);
+        assertEquals(
+                "VOLUME\nmain\ndiary (private, owner alice)\nVOLUME\nmain\n",
+                listed.replaceAll("(?m)^ *(USED|[0-9.]+ \\w*B)  ", ""));
     }
 }

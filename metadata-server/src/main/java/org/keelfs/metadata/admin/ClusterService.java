@@ -30,6 +30,8 @@ import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.Counter;
+import org.keelfs.schema.QuotaAccount;
+import org.keelfs.schema.Usage;
 import org.keelfs.schema.VolumeRow;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
@@ -146,11 +148,11 @@ public final class ClusterService {
                                         new FsException(
                                                 Errno.ENOENT,
                                                 "there is no volume '" + request.getInfo() + "'"))
-                                : volumeReply(found));
+                                : withUsage(found));
             }
             case LIST ->
                     rpc.reply(
-                            volumeReply(volumes(rpc)).toBuilder()
+                            withUsage(volumes(rpc)).toBuilder()
                                     .addAllRemovals(removals(rpc))
                                     .build());
             case DETAILS -> rpc.reply(details(rpc, request.getDetails()));
@@ -217,10 +219,13 @@ public final class ClusterService {
                 .build();
     }
 
-    private static VolumeReply volumeReply(List<VolumeRow> rows) {
-        return VolumeReply.newBuilder()
-                .addAllVolumes(rows.stream().map(Wire::encode).toList())
-                .build();
+    private VolumeReply withUsage(List<VolumeRow> rows) {
+        var reply = VolumeReply.newBuilder();
+        for (VolumeRow row : rows) {
+            Usage used = log.read(tables -> tables.usage().sum(QuotaAccount.ofVolume(row.id())));
+            reply.addVolumes(Wire.encode(row).toBuilder().setUsedBytes(used.capped().bytes()));
+        }
+        return reply.build();
     }
 
     private void createVolume(RpcRequest rpc, VolumeInfo volume) {
@@ -242,7 +247,10 @@ public final class ClusterService {
                                 (row, failure) -> {
                                     if (failure == null) {
                                         LOG.info("Volume '{}' is created", row.name());
-                                        rpc.reply(volumeReply(List.of(row)));
+                                        rpc.reply(
+                                                VolumeReply.newBuilder()
+                                                        .addVolumes(Wire.encode(row))
+                                                        .build());
                                     } else if (Futures.cause(failure) instanceof FsException e) {
                                         rpc.reply(Rpcs.VOLUME.refusal(e));
                                     } else {
