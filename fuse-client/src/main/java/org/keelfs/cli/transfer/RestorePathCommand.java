@@ -55,7 +55,7 @@ import picocli.CommandLine.Parameters;
         footer = "%nExample: keelfs restore /mnt/keelfs/report.odt --from monday",
         description = {
             "Brings back a file or a tree from a snapshot. No byte is copied.",
-            "With the role root it first takes a snapshot, overwrites files, and without --to removes what is newer. Other users remove nothing."
+            "With the role root it first takes a snapshot if the target exists, overwrites files, and without --to removes what is newer. Other users remove nothing."
         })
 public final class RestorePathCommand implements Callable<Integer> {
     /** Each clone waits for the nodes and for the server's log. Many at once share the syncs. */
@@ -137,8 +137,9 @@ public final class RestorePathCommand implements Callable<Integer> {
                         .run(old.get(then), EntryPath.of(target.names()), report);
                 preview.printSummary();
             } else {
+                // A restore to a new path overwrites nothing, so removing that path undoes it.
                 SnapshotValue undo =
-                        snapshots.getMayManage() ? takeUndo(session, target, exists) : null;
+                        snapshots.getMayManage() && exists ? takeUndo(session, target) : null;
                 restore(
                         session,
                         old,
@@ -252,17 +253,14 @@ public final class RestorePathCommand implements Callable<Integer> {
         return now != null;
     }
 
-    private SnapshotValue takeUndo(VolumeSession session, VolumePath target, boolean exists) {
+    private SnapshotValue takeUndo(VolumeSession session, VolumePath target) {
         SnapshotReply reply = session.snapshots().create(UNDO_NAME.format(Instant.now()));
         if (!reply.getMessage().isEmpty()) {
             System.err.println("keelfs restore: warning: " + Printable.of(reply.getMessage()));
         }
         String name = reply.getSnapshot().getName();
         String quoted = "'" + target.toString().replace("'", "'\\''") + "'";
-        String how =
-                exists
-                        ? "keelfs restore %s --from %s%s".formatted(quoted, name, options.words())
-                        : "remove " + quoted;
+        String how = "keelfs restore %s --from %s%s".formatted(quoted, name, options.words());
         System.out.println(Printable.of("Took the snapshot %s. To undo: %s".formatted(name, how)));
         return reply.getSnapshot();
     }

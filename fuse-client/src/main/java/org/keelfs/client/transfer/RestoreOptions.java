@@ -9,7 +9,8 @@ import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
  *
  * @param path in the snapshot
  * @param to in the live volume
- * @param undo has the volume as it was before the restore; null without the right to make one
+ * @param undo has the volume as it was before the restore; null without the right to make one, and
+ *     if the target does not exist yet
  * @param force the caller lets files be overwritten without such a snapshot
  */
 public record RestoreOptions(

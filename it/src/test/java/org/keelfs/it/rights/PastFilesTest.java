@@ -87,7 +87,7 @@ final class PastFilesTest {
         eval "${said#*To undo: }"
         same "$new" "$(state tree)"
         same 'added contents' "$(admin versions /tree/hidden --json | sed -n 's/.*"change" : "\\(.*\\)".*/\\1/p' | head -2 | xargs)"
-        admin restore $M/tree --from old --to $M/copy; same "$old" "$(state copy)"
+        before=$(ls .snapshots); admin restore $M/tree --from old --to $M/copy; same "$old" "$(state copy)"; same "$before" "$(ls .snapshots)"
         """);
     }
 
