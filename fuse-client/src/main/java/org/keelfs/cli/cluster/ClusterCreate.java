@@ -33,6 +33,7 @@ import picocli.CommandLine.Option;
 
 @Command(
         name = "create",
+        footer = "%nExample: keelfs cluster create --name prod --node /disk1 --invite 2",
         description = {
             "Makes a cluster, with its metadata server and the volume \"main\" on this host.",
             "Prints the commands with which other hosts join. What exists already stays as it is."
@@ -116,6 +117,7 @@ final class ClusterCreate implements Callable<Integer> {
                 services.start(files.servers());
                 makeVolumeAndInvite(files.paths(), services);
             }
+            suggestSnapshots();
             services.run();
         }
         return ExitCode.OK;
@@ -140,6 +142,13 @@ final class ClusterCreate implements Callable<Integer> {
             }
             ClusterInvite.print(server, admin, paths, clients, true);
         }
+    }
+
+    /** Writes to standard error, because scripts read the join commands from standard output. */
+    private void suggestSnapshots() {
+        System.err.printf(
+                "snapshots are the only undo for rm; to keep one per hour for a day and one per day for a month:%n  keelfs snapshot schedule --keep 1h:24,1d:30%s%n",
+                options.dir == null ? "" : " --dir " + options.dir);
     }
 
     private void explainReplicas(AdminConnection server) throws InterruptedException {

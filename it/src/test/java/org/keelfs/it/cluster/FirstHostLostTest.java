@@ -106,6 +106,7 @@ final class FirstHostLostTest {
         Process created =
                 hosts.start(1, "cluster", "create", "--name=prod", "--replicas=1", "--foreground");
         hosts.await("the first server", () -> hosts.errors(1).contains("running"));
+        assertTrue(hosts.errors(1).contains("keelfs snapshot schedule --keep"), hosts.errors(1));
         hosts.stop(created);
         Files.writeString(
                 hosts.home(1).resolve("conf/metadata1.yaml"),
