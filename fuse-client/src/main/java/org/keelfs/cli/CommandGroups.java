@@ -5,7 +5,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Help;
 import picocli.CommandLine.Model.UsageMessageSpec;
 
-/** The list of commands in {@code keelfs --help}, grouped by task. */
+/** The overview in {@code keelfs --help}: the commands, grouped by task, and the exit codes. */
 final class CommandGroups {
     /** The names of commands are separated by spaces. */
     private record TaskGroup(String title, String names) {}
@@ -23,14 +23,30 @@ final class CommandGroups {
                     new TaskGroup("Monitor", "status dashboard top waits trace bench debug"),
                     new TaskGroup("Maintain and repair", "node metadata session heal fsck"),
                     new TaskGroup("Run servers by hand", "coord metadata-server storage-node pki"),
-                    new TaskGroup("Set up the shell", "completion"));
+                    new TaskGroup("Get help", "help completion"));
+
+    private static final String EXIT_CODES =
+            """
+
+        Exit codes:
+            0   done
+            1   failed; the line on standard error says why
+            2   bad command line or configuration
+            3   some changes could not be saved
+            4   no such file, directory or volume
+            5   refused: wrong password or certificate, no permission
+            6   in use: port, mount point, store, name or node
+            7   the servers do not answer
+            8   the cluster is not healthy, or fsck or audit verify has a finding
+          130   stopped by Ctrl-C
+        """;
 
     /** Fits the indent, the longest name and a gap. */
     private static final int NAME_COLUMNS = 19;
 
     private CommandGroups() {}
 
-    /** Replaces the list in the help of this command, but not in that of its subcommands. */
+    /** Puts the overview into the help of this command, but not into that of its subcommands. */
     static void install(CommandLine root) {
         var sections = root.getHelpSectionMap();
         sections.remove(UsageMessageSpec.SECTION_KEY_COMMAND_LIST_HEADING);
@@ -53,6 +69,6 @@ final class CommandGroups {
             }
             text.append("%n%s:%n%s".formatted(group.title, table));
         }
-        return text + "%n`keelfs COMMAND --help` explains a command.%n".formatted();
+        return text + EXIT_CODES + "%n`keelfs help COMMAND` explains a command.%n".formatted();
     }
 }

@@ -26,9 +26,10 @@ final class ErrorPrinter {
     /** Reports a wrong command line. */
     static int onUsage(ParameterException failure, String[] args) {
         String command = failure.getCommandLine().getCommandSpec().qualifiedName();
-        print(
-                command,
-                firstLine(String.valueOf(failure.getMessage())) + " (see " + command + " --help)");
+        String problem =
+                Typos.explain(failure)
+                        .orElseGet(() -> firstLine(String.valueOf(failure.getMessage())));
+        print(command, problem + " (see " + command + " --help)");
         return ExitCode.USAGE;
     }
 

@@ -19,20 +19,7 @@ import picocli.CommandLine.ParseResult;
         mixinStandardHelpOptions = true,
         scope = CommandLine.ScopeType.INHERIT,
         version = "Keelfs " + Release.VERSION,
-        synopsisSubcommandLabel = "COMMAND",
-        exitCodeListHeading = "%nExit codes:%n",
-        exitCodeList = {
-            "0:done",
-            "1:failed; the line on standard error says why",
-            "2:bad command line or configuration",
-            "3:some changes could not be saved",
-            "4:no such file, directory or volume",
-            "5:refused: wrong password or certificate, no permission",
-            "6:in use: port, mount point, store, name or node",
-            "7:the servers do not answer",
-            "8:the cluster is not healthy, or fsck or audit verify has a finding",
-            "130:stopped by Ctrl-C"
-        })
+        synopsisSubcommandLabel = "COMMAND")
 public class Keelfs {
     /** Runs one command and ends the process with its {@code ExitCode}. */
     public static void main(String[] args) {
@@ -40,7 +27,7 @@ public class Keelfs {
     }
 
     static int run(String... args) {
-        return commandLine(args.length == 0 ? "" : args[0]).execute(args);
+        return args.length == 0 ? run("--help") : commandLine(args[0]).execute(args);
     }
 
     /**
@@ -53,10 +40,11 @@ public class Keelfs {
                         .filter(each -> each.getAnnotation(Command.class).name().equals(name))
                         .findFirst();
         var commandLine = new CommandLine(command.isPresent() ? new Keelfs() : new AllCommands());
-        command.ifPresentOrElse(
-                commandLine::addSubcommand,
-                () -> commandLine.addSubcommand("completion", new GenerateCompletion()));
-        if (command.isEmpty()) {
+        if (command.isPresent()) {
+            commandLine.addSubcommand(command.get());
+        } else {
+            commandLine.addSubcommand(new HelpCommand());
+            commandLine.addSubcommand("completion", new GenerateCompletion());
             CommandGroups.install(commandLine);
         }
         commandLine.setExecutionStrategy(Keelfs::runLast);

@@ -25,6 +25,7 @@ import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -132,8 +133,9 @@ final class KeelfsTest {
         @ParameterizedTest
         @ValueSource(
                 strings = {
-                    "",
                     "frobnicate",
+                    "help frobnicate",
+                    "help mount main",
                     "--frobnicate",
                     "mount",
                     "mount main",
@@ -181,8 +183,7 @@ final class KeelfsTest {
                     "config describe nothing"
                 })
         void endWithTwoAndOneLine(String line) {
-            String[] arguments = line.isEmpty() ? new String[0] : line.split(" ");
-            assertEquals(ExitCode.USAGE, Keelfs.run(arguments));
+            assertEquals(ExitCode.USAGE, Keelfs.run(line.split(" ")));
             assertTrue(onlyErrorLine().startsWith("keelfs"), () -> onlyErrorLine());
         }
 
@@ -263,6 +264,64 @@ final class KeelfsTest {
                         "--rack=" + "ä".repeat(128)));
         assertTrue(onlyErrorLine().contains("at most 255 bytes"), () -> onlyErrorLine());
         assertTrue(Files.notExists(dir));
+    }
+
+    private String outputOf(String... arguments) {
+        out.reset();
+        assertEquals(ExitCode.OK, Keelfs.run(arguments));
+        return out.toString(StandardCharsets.UTF_8);
+    }
+
+    @Test
+    void withoutArgumentsTheCommandsAndExitCodesAreListed() {
+        String overview = outputOf();
+        assertTrue(overview.contains("\n  mount ") && overview.contains("Exit codes:"), overview);
+        assertEquals(overview, outputOf("help"));
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "mount",
+                "cluster create",
+                "cluster invite",
+                "cluster join",
+                "volume create",
+                "volume list",
+                "volume info",
+                "snapshot create",
+                "snapshot list",
+                "snapshot schedule",
+                "user add",
+                "quota set",
+                "nfs export"
+            })
+    void theHelpOfAFirstCommandHasAValidExampleAndNoExitCodes(String command) {
+        String help = outputOf(("help " + command).split(" "));
+        assertEquals(outputOf((command + " --help").split(" ")), help);
+        assertTrue(
+                help.contains("Example: keelfs " + command) && !help.contains("Exit codes:"), help);
+        String[] example = help.replaceAll("(?s).*Example: keelfs ", "").strip().split("\\s+");
+        var _ = Keelfs.commandLine(example[0]).parseArgs(example);
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            quoteCharacter = '"',
+            textBlock =
+                    """
+        muont main /mnt | keelfs: unknown command 'muont'; did you mean 'mount'?
+        unmount /mnt | keelfs: unknown command 'unmount'; did you mean 'umount'?
+        volume craete a | keelfs volume: unknown command 'craete'; did you mean 'create'?
+        help volume lsit | keelfs volume: unknown command 'lsit'; did you mean 'list'?
+        status --jsno | keelfs status: unknown option '--jsno'; did you mean '--json'?
+        storage-node --confg=x | keelfs storage-node: unknown option '--confg'; did you mean '--config'?
+        frobnicate | keelfs: unknown command 'frobnicate'
+        """)
+    void aTypoGetsTheNearestName(String line, String message) {
+        assertEquals(ExitCode.USAGE, Keelfs.run(line.split(" ")));
+        assertTrue(onlyErrorLine().startsWith(message + " (see "), () -> onlyErrorLine());
     }
 
     @Test

@@ -131,6 +131,7 @@ public final class QuotaCommand {
 
     @Command(
             name = "set",
+            footer = "%nExample: keelfs quota set /mnt/keelfs/projects --size 1.5T",
             description = {
                 "Sets a quota. A limit that is not named stays. Mounts obey it at once.",
                 "A limit may be below what is used already."

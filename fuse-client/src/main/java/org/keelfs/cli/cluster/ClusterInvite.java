@@ -40,6 +40,7 @@ import picocli.CommandLine.Option;
 
 @Command(
         name = "invite",
+        footer = "%nExample: keelfs cluster invite --client --valid-for 1h",
         description = {
             "Prints the command with which another host joins. Its token works once.",
             "Only a token for a client or a metadata server carries the password of the volume. The servers cannot read it."

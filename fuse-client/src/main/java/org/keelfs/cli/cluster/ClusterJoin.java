@@ -37,6 +37,7 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "join",
+        footer = "%nExample: keelfs cluster join TOKEN --node /disk1 --client",
         description = {
             "Makes this host a part of a cluster: with storage nodes, as a client, with a metadata server, or several of these.",
             "On a host that has joined before, adds the new disks, and renews the certificates that have expired.",

@@ -28,6 +28,7 @@ public final class NfsCommand {
 
     @Command(
             name = "export",
+            footer = "%nExample: keelfs nfs export /mnt/keelfs --to 192.0.2.0/24",
             description = {
                 "Lets a network use a directory. Run again, it changes the network.",
                 "Programs there see root of their host as nobody."

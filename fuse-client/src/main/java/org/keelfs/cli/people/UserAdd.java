@@ -14,6 +14,7 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "add",
+        footer = "%nExample: keelfs user add alice --volume main",
         description =
                 "Adds a user with a primary group of her name, and prints the token for her first login.")
 final class UserAdd implements Callable<Integer> {

@@ -19,6 +19,7 @@ import picocli.CommandLine.Option;
 /** The command {@code keelfs snapshot schedule}. */
 @Command(
         name = "schedule",
+        footer = "%nExample: keelfs snapshot schedule --keep 1h:24,1d:30",
         description = {
             "Shows or sets the schedule by which the metadata server makes and deletes snapshots.",
             "It deletes only snapshots that it has made, and only after a new one."

@@ -91,6 +91,7 @@ public final class SnapshotCommand {
 
     @Command(
             name = "create",
+            footer = "%nExample: keelfs snapshot create monday",
             description =
                     "Makes a snapshot that is consistent across all mounts, and prints its name.")
     static final class CreateSnapshot implements Callable<Integer> {
@@ -127,6 +128,7 @@ public final class SnapshotCommand {
 
     @Command(
             name = "list",
+            footer = "%nExample: keelfs snapshot list --volume projects",
             description = {
                 "Lists the snapshots of a volume, the oldest first.",
                 "HOLDS AT MOST: contents that were replaced or deleted before the next snapshot, for one replica. A deletion may free less."

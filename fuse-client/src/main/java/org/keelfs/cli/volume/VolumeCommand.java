@@ -57,6 +57,7 @@ public final class VolumeCommand {
 
     @Command(
             name = "create",
+            footer = "%nExample: keelfs volume create projects --replicas 3",
             description =
                     "Makes a volume. Its master key is random and leaves this process only"
                             + " encrypted under the password.")
