@@ -136,6 +136,12 @@ public record MetadataConfig(
                         min = 0,
                         max = 24 * 86_400_000)
                 int backupAlertAfterMs,
+        @Setting(
+                        doc = "How long space must be short before backups release their chunks",
+                        value = "5m",
+                        min = 0,
+                        max = 86_400_000)
+                int backupReleaseAfterMs,
         @Setting(doc = "Lifetime of a capability", value = "10m", min = 1_000, max = 86_400_000)
                 int capabilityMs,
         @Setting(

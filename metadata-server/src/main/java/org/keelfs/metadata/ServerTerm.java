@@ -230,7 +230,10 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
                         config.capabilityMs(),
                         config.healAfterMs(),
                         (long) config.healRateMibPerSecond() << 20,
-                        new BackupHolds.Policy(config.backupHolds(), config.backupAlertAfterMs()));
+                        new BackupHolds.Policy(
+                                config.backupHolds(),
+                                config.backupAlertAfterMs(),
+                                config.backupReleaseAfterMs()));
         // A long scan would keep the carrier of a virtual thread from seals and logins.
         ExecutorService readers =
                 Executors.newCachedThreadPool(

@@ -101,7 +101,8 @@ final class ExactBackupTest {
                                 .nodes(1)
                                 .replicas(1)
                                 .mounts(2)
-                                .setting("heartbeat", "500ms"),
+                                .setting("heartbeat", "500ms")
+                                .setting("backup-release-after", "1s"),
                         directory)) {
             hosts.run(
                     """

@@ -1,7 +1,10 @@
 package org.keelfs.it.scene;
 
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.keelfs.it.system.host.VirtualTime.MS;
 import static org.keelfs.it.system.host.VirtualTime.S;
 
@@ -13,14 +16,17 @@ import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Tag;
 import org.keelfs.it.cluster.Tags;
 import org.keelfs.it.system.Simulation;
+import org.keelfs.it.system.cluster.FaultInjector.Injected;
 import org.keelfs.it.system.cluster.FaultKind;
 import org.keelfs.it.system.cluster.MountHost;
+import org.keelfs.it.system.cluster.ServerHost;
 import org.keelfs.it.system.cluster.SimulatedCluster;
 import org.keelfs.it.system.host.VirtualDisk;
 import org.keelfs.it.system.host.VirtualTime;
 import org.keelfs.it.system.kernel.UserProcess;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.wire.proto.BackupProto.BackupStatus;
 
 /** A backup of the metadata restores exactly, because the cluster holds its chunks. */
 @Tag(Tags.EXTENDED)
@@ -29,6 +35,11 @@ final class BackupScenesTest {
 
     /** Several heartbeats, in which the nodes store marks and drop the chunks that nobody holds. */
     private static final long SETTLE_NS = 12 * S;
+
+    private static final long DISK_BYTES = 600L * MountShell.MIB;
+
+    /** More than 1 % of such a disk. */
+    private static final byte[] LARGE = MountShell.bytes(0, 8 * MountShell.MIB);
 
     /** Slow syncs leave time for other commands between the hold's record and the checkpoint. */
     @Scene("programs=0 mounts=3")
@@ -130,6 +141,61 @@ final class BackupScenesTest {
         file.save(mount(run), 2);
         restoreExactly(run, backup);
         file.assertHas(mount(run), 1);
+    }
+
+    /** Another program fills one of three disks for a minute, twice. */
+    @Scene(ONE_MOUNT)
+    void aBrieflyFullDiskReleasesNoBackup(Simulation run) {
+        useSmallDisks(run);
+        var shell = MountShell.on(run, 1);
+        shell.write("large", 0, LARGE);
+        Path older = backUp(run, "older");
+        backUp(run, "newer");
+        shell.remove("large");
+        for (int i = 0; i < 2; i++) {
+            try (var _ = fillOneDisk(run)) {
+                VirtualTime.sleep(60 * S);
+            }
+            VirtualTime.sleep(200 * S);
+            assertEquals(2, backups(run).getHolds());
+        }
+        restoreExactly(run, older);
+        assertArrayEquals(LARGE, MountShell.on(run, 1).read("large"));
+    }
+
+    @Scene(ONE_MOUNT + " metadata.backup-release-after=20s")
+    void aFullClusterReleasesTheNewestBackupOnlyIfThatFreesSpace(Simulation run) {
+        useSmallDisks(run);
+        var shell = MountShell.on(run, 1);
+        shell.write("large", 0, LARGE);
+        shell.append("small", "text");
+        backUp(run, "older");
+        backUp(run, "newer");
+        shell.remove("small");
+        try (var _ = fillOneDisk(run)) {
+            VirtualTime.sleep(120 * S);
+            assertEquals(1, backups(run).getHolds());
+            shell.remove("large");
+            VirtualTime.sleep(SETTLE_NS);
+            assertEquals(0, backups(run).getHolds());
+            assertTrue(backups(run).getReleasedForSpace());
+        }
+    }
+
+    private static BackupStatus backups(Simulation run) {
+        return run.cluster().status().getBackups();
+    }
+
+    private static void useSmallDisks(Simulation run) {
+        run.cluster().nodes().forEach(node -> node.host().disk().setTotalBytes(DISK_BYTES));
+    }
+
+    private static Injected fillOneDisk(Simulation run) {
+        ServerHost node = run.cluster().nodes().getLast();
+        VirtualDisk disk = node.host().disk();
+        disk.setFreeBytes(32 * MountShell.MIB);
+        return run.faults()
+                .beginCustom(FaultKind.FULL_DISK, node, () -> disk.setFreeBytes(DISK_BYTES));
     }
 
     private static Path backUp(Simulation run, String name) {

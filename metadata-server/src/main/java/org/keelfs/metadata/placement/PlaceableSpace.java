@@ -54,17 +54,26 @@ public final class PlaceableSpace {
      * @param placeableBytes {@link #bytes} of all nodes. That is 0 also for lack of nodes
      */
     public static double freeShare(List<Candidate> candidates, int replicas, long placeableBytes) {
-        List<Candidate> known =
-                candidates.stream().filter(node -> node.alive() && node.totalBytes() > 0).toList();
+        List<Candidate> known = known(candidates);
         if (2 * known.size() <= candidates.size()) {
             return 1;
         }
         int stored = Math.min(replicas, known.size());
-        long total = bytes(known.stream().map(Candidate::unused).toList(), Set.of(), stored);
+        long total = totalBytes(known, replicas);
         return Math.min(
                 1,
                 (double) Math.max(placeableBytes, bytes(known, Set.of(), stored))
                         / Math.max(1, total));
+    }
+
+    /** Bytes of files that would fit if the disks of the living nodes were empty. */
+    public static long totalBytes(List<Candidate> candidates, int replicas) {
+        List<Candidate> empty = known(candidates).stream().map(Candidate::unused).toList();
+        return empty.isEmpty() ? 0 : bytes(empty, Set.of(), Math.min(replicas, empty.size()));
+    }
+
+    private static List<Candidate> known(List<Candidate> candidates) {
+        return candidates.stream().filter(node -> node.alive() && node.totalBytes() > 0).toList();
     }
 
     /**

@@ -54,8 +54,9 @@ public final class BackupHolds {
     /**
      * @param count the newest backups that are held
      * @param alertAfterMs age at which a nightly backup is overdue; 0: never
+     * @param releaseAfterMs how long space must be short before a hold is released for it
      */
-    public record Policy(int count, long alertAfterMs) {}
+    public record Policy(int count, long alertAfterMs, long releaseAfterMs) {}
 
     private final ServiceContext context;
     private final MetadataLog log;
@@ -67,6 +68,13 @@ public final class BackupHolds {
     private final HeldSpace space;
     private long lookedNs;
     private long releasedNs;
+
+    /** The last time at which space was plentiful, or nothing was held. */
+    private long plentifulNs;
+
+    /** The last time at which the cluster was not full, or nothing was held. */
+    private long notFullNs;
+
     private final SteppedJob renewal;
     private @Nullable RenewTombstonesTransaction nextRenewal;
 
@@ -92,6 +100,8 @@ public final class BackupHolds {
         this.renewal = new SteppedJob(log, context.executor());
         this.lookedNs = context.clock().nanoTime();
         this.releasedNs = lookedNs - SPACE_PAUSE_NS;
+        this.plentifulNs = lookedNs;
+        this.notFullNs = lookedNs;
     }
 
     /** Adds the call that this service answers. */
@@ -182,6 +192,9 @@ public final class BackupHolds {
             if (nextRenewal == null && RenewTombstonesTransaction.isDue(state, staying)) {
                 nextRenewal = new RenewTombstonesTransaction(0, staying, epochs.last());
             }
+        } else {
+            plentifulNs = nowNs;
+            notFullNs = nowNs;
         }
         List<Long> denied =
                 Holds.ids(state, State.RELEASING).stream().filter(marks::doMostDeny).toList();
@@ -204,16 +217,28 @@ public final class BackupHolds {
         }
     }
 
+    /**
+     * The holds to release for lack of space. A release cannot be undone, so the shortage must have
+     * lasted: another program may fill a disk for a moment. The older backups go first, because
+     * their space may be enough.
+     */
     private List<Long> forSpace(BackupState state, long nowNs) {
+        HeldSpace.Pressure pressure = pressure();
+        plentifulNs = pressure == HeldSpace.Pressure.NONE ? nowNs : plentifulNs;
+        notFullNs = pressure == HeldSpace.Pressure.FULL ? notFullNs : nowNs;
+        long waitNs = TimeUnit.MILLISECONDS.toNanos(policy.releaseAfterMs());
+        if (nowNs - plentifulNs <= waitNs || nowNs - releasedNs < SPACE_PAUSE_NS) {
+            return List.of();
+        }
+        boolean staysFull = nowNs - notFullNs > waitNs;
         List<Long> confirmed = Holds.ids(state, State.CONFIRMED);
-        return switch (pressure()) {
-            case NONE -> List.of();
-            case LOW ->
-                    confirmed.size() > 1 && nowNs - releasedNs >= SPACE_PAUSE_NS
-                            ? confirmed.subList(0, 1)
-                            : List.of();
-            case FULL -> Holds.list(state).getIdsList();
-        };
+        if (confirmed.size() > 1) {
+            return confirmed.subList(0, staysFull ? confirmed.size() - 1 : 1);
+        }
+        long countSinceNs = Math.max(notFullNs + waitNs, releasedNs + SPACE_PAUSE_NS);
+        return staysFull && space.isWorthReleasing(countSinceNs)
+                ? Holds.list(state).getIdsList()
+                : List.of();
     }
 
     private void release(List<Long> holds, boolean forSpace) {

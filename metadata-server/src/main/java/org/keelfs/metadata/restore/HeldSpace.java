@@ -22,8 +22,11 @@ public final class HeldSpace {
     /** Below this free share, only the newest backup is held. */
     private static final double LOW_SHARE = 0.10;
 
-    /** Below this one, none is. Space needs some heartbeats to come back, and programs write on. */
+    /** Below this free share, the newest backup is released too, if that frees enough space. */
     private static final double FULL_SHARE = 0.02;
+
+    /** Holding less than this share of the space is no reason to give up the last exact backup. */
+    private static final double WORTHWHILE_SHARE = 0.01;
 
     /** A count takes a hundredth of one thread at most. */
     private static final int PAUSE_FACTOR = 100;
@@ -42,6 +45,10 @@ public final class HeldSpace {
     private final BooleanSupplier isMetadataFull;
     private final Executor readers;
     private long heldBytes;
+
+    /** When the count of {@link #heldBytes} began. */
+    private long countedNs;
+
     private long dueNs;
     private boolean isCounting;
 
@@ -58,14 +65,18 @@ public final class HeldSpace {
         this.isMetadataFull = isMetadataFull;
         this.readers = readers;
         this.dueNs = context.clock().nanoTime();
+        this.countedNs = dueNs;
+    }
+
+    private int replicas() {
+        return context.log().read(Tables::volumes).stream()
+                .mapToInt(VolumeRow::replicas)
+                .max()
+                .orElse(1);
     }
 
     Pressure pressure() {
-        int replicas =
-                context.log().read(Tables::volumes).stream()
-                        .mapToInt(VolumeRow::replicas)
-                        .max()
-                        .orElse(1);
+        int replicas = replicas();
         long nowNs = context.clock().nanoTime();
         double free =
                 PlaceableSpace.freeShare(
@@ -74,6 +85,20 @@ public final class HeldSpace {
             return Pressure.FULL;
         }
         return free < LOW_SHARE ? Pressure.LOW : Pressure.NONE;
+    }
+
+    /**
+     * Whether releasing all holds would relieve a full cluster, according to a count that began
+     * after the given time. Call it repeatedly, because it starts the counts. A full metadata disk
+     * needs no count: while a hold exists, removing a file only moves its rows into a snapshot.
+     */
+    boolean isWorthReleasing(long sinceNs) {
+        if (isMetadataFull.getAsBoolean()) {
+            return true;
+        }
+        long totalBytes =
+                PlaceableSpace.totalBytes(nodes.candidates(context.clock().nanoTime()), replicas());
+        return heldBytes() > WORTHWHILE_SHARE * totalBytes && countedNs - sinceNs > 0;
     }
 
     /** The last count of the bytes of files. Begins the next count if that is due. */
@@ -87,7 +112,10 @@ public final class HeldSpace {
                             .whenCompleteAsync(
                                     (bytes, failure) -> {
                                         isCounting = false;
-                                        heldBytes = failure == null ? bytes : heldBytes;
+                                        if (failure == null) {
+                                            heldBytes = bytes;
+                                            countedNs = beganNs;
+                                        }
                                         dueNs =
                                                 beganNs
                                                         + Math.max(

@@ -104,7 +104,7 @@ public final class HostCalls {
     }
 
     public static long getTotalSpace(FileStore store) {
-        return VirtualDisk.TOTAL_BYTES;
+        return disk().totalBytes();
     }
 
     public static void addShutdownHook(Runtime runtime, Thread hook) {

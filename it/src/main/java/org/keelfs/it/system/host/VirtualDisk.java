@@ -31,7 +31,7 @@ import org.keelfs.it.system.jdk.JdkHooks;
  * tracked.
  */
 public final class VirtualDisk {
-    public static final long TOTAL_BYTES = 1L << 40;
+    private static final long TOTAL_BYTES = 1L << 40;
     public static final long PLENTY_BYTES = TOTAL_BYTES / 2;
 
     /** The unit that a disk writes atomically. */
@@ -54,6 +54,7 @@ public final class VirtualDisk {
     private long extraSyncNs;
     private boolean readsHang;
     private long freeBytes = PLENTY_BYTES;
+    private long totalBytes = TOTAL_BYTES;
 
     private static final class OpenChannel {
         final FileChannel channel;
@@ -98,6 +99,16 @@ public final class VirtualDisk {
     /** Sets the free space. Writes that need more fail with ENOSPC, except those of RocksDB. */
     public void setFreeBytes(long bytes) {
         freeBytes = bytes;
+    }
+
+    /** Replaces the disk's size, and makes all of it free. */
+    public void setTotalBytes(long bytes) {
+        totalBytes = bytes;
+        freeBytes = bytes;
+    }
+
+    long totalBytes() {
+        return totalBytes;
     }
 
     long freeBytes() {
