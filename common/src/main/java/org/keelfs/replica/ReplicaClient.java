@@ -40,7 +40,7 @@ public final class ReplicaClient implements AutoCloseable {
     private static final long ATTEMPT_NS = 1_000_000_000L;
 
     /** Programs wait for a seal. */
-    private static final long SEAL_NS = 4_000_000_000L;
+    public static final long SEAL_NS = 4_000_000_000L;
 
     /** The same where replicas are healed: the seal may carry a whole chunk to each. */
     private static final long HEAL_NS = 20_000_000_000L;

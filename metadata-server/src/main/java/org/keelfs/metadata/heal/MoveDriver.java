@@ -34,6 +34,7 @@ import org.keelfs.model.ReplicaSet;
 import org.keelfs.namespace.Copies;
 import org.keelfs.register.Digest;
 import org.keelfs.register.Hint;
+import org.keelfs.replica.ReplicaClient;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
@@ -64,6 +65,11 @@ final class MoveDriver {
 
     /** The same whatever the progress is, for a seal that has little to carry. */
     private static final long CLOSED_MS_MAX = 7_000;
+
+    /**
+     * After a copy of fewer bytes, a seal cannot have failed for the amount that it had to carry.
+     */
+    private static final long BUSY_BYTES = 1 << 20;
 
     /** Time without progress of a catch-up, which may wait behind some others. */
     private static final long CATCH_UP_TIMEOUT_MS = 120_000;
@@ -122,6 +128,9 @@ final class MoveDriver {
     }
 
     /**
+     * Programs may rewrite a chunk faster than a node copies it, so that every short seal runs out
+     * of time. Such a change is repeated once, with a seal that may carry the whole chunk.
+     *
      * @param prepared whether the seal has little to carry
      */
     private CompletableFuture<Long> change(
@@ -138,10 +147,40 @@ final class MoveDriver {
             }
         }
         return copied.thenComposeAsync(
-                bytes ->
-                        whileClosed(row, reseal, fresh -> sealIn(fresh, reseal, false, prepared))
-                                .thenApply(_ -> bytes),
+                bytes -> {
+                    long beganNs = clock.nanoTime();
+                    return whileClosed(row, reseal, fresh -> sealIn(fresh, reseal, false, prepared))
+                            .thenApply(_ -> 0L)
+                            .exceptionallyComposeAsync(
+                                    failure ->
+                                            prepared
+                                                            && bytes > BUSY_BYTES
+                                                            && clock.nanoTime() - beganNs
+                                                                    >= ReplicaClient.SEAL_NS
+                                                            && addsRedundancy(row, reseal)
+                                                    ? change(
+                                                            row,
+                                                            reseal.carryingAll(row.replicas()),
+                                                            bytesPerSecond,
+                                                            false)
+                                                    : CompletableFuture.failedFuture(failure),
+                                    executor)
+                            .thenApply(more -> bytes + more);
+                },
                 executor);
+    }
+
+    /**
+     * Whether the set grows, or replaces a dead or drained node. Only that justifies a long seal.
+     */
+    private boolean addsRedundancy(ChunkRow row, Reseal reseal) {
+        return reseal.to().size() > row.replicas().size()
+                || row.replicas().nodes().stream()
+                        .filter(node -> !reseal.to().contains(node))
+                        .anyMatch(
+                                node ->
+                                        !nodes.isAlive(node, clock.nanoTime())
+                                                || nodes.isGivenUp(node));
     }
 
     /**
@@ -189,7 +228,7 @@ final class MoveDriver {
                             FsException.require(
                                     isStillWanted.getAsBoolean(),
                                     Errno.EAGAIN,
-                                    "the number of replicas has just changed");
+                                    "the number of replicas or a node's duty has just changed");
                             return change(row, reseal, 0);
                         },
                         executor);

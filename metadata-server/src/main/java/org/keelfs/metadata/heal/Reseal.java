@@ -66,6 +66,18 @@ public record Reseal(
         return new Reseal(repairer, set.nodes(), set, List.of(), false);
     }
 
+    /**
+     * This seal with the nodes that join named as whole, which gives it the time to carry a whole
+     * chunk.
+     */
+    Reseal carryingAll(ReplicaSet from) {
+        List<NodeId> all =
+                to.nodes().stream()
+                        .filter(node -> !from.contains(node) || whole.contains(node))
+                        .toList();
+        return new Reseal(repairer, voters, to, all, rescues, overwrites);
+    }
+
     /** The same seal, which does not wait for this member. */
     Reseal without(NodeId member) {
         return new Reseal(

@@ -60,6 +60,7 @@ public final class SimulatedCluster {
 
     private final SeededScheduler scheduler;
     private final Choices choices;
+    private final int chunkMib;
     private final Journal journal;
     private final ClusterFiles files;
     private final SplittableRandom random;
@@ -85,6 +86,7 @@ public final class SimulatedCluster {
         this.random = choices.random("cluster");
         this.syncNs = choices.number("sync-us", 50, 500, 2_000) * US;
         this.drift = choices.number("drift-percent", 0, 0, 2) / 100.0;
+        this.chunkMib = choices.within("chunk-mib", 1, 64, 1);
         this.limited = choices.flag("limited", 12);
         this.isPrivate = choices.flag("private", limited ? 50 : 0);
         scheduler.network().setTypicalDelay(choices.number("delay-us", 30, 200, 1_000) * US);
@@ -238,8 +240,8 @@ public final class SimulatedCluster {
         } else {
             int owner = user().uid();
             require(
-                    "volume create %s --chunk-size 1M --owner %d:%d --password-file %s"
-                            .formatted(VOLUME, owner, owner, files.password()));
+                    "volume create %s --chunk-size %dM --owner %d:%d --password-file %s"
+                            .formatted(VOLUME, chunkMib, owner, owner, files.password()));
         }
         for (MountHost mount : mounts) {
             if (limited && !isPrivate) {
