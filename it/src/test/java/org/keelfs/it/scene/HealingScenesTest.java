@@ -27,7 +27,10 @@ import org.keelfs.it.system.cluster.FaultKind;
 import org.keelfs.it.system.cluster.ServerHost;
 import org.keelfs.it.system.cluster.SimulatedCluster;
 import org.keelfs.it.system.cluster.SimulatedCluster.Finished;
+import org.keelfs.it.system.host.SeededScheduler;
+import org.keelfs.it.system.host.VirtualNetwork;
 import org.keelfs.it.system.host.VirtualTime;
+import org.keelfs.it.system.kernel.Descriptor;
 import org.keelfs.it.system.kernel.FailedCall;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
@@ -325,6 +328,72 @@ final class HealingScenesTest {
     private static void assertSays(Simulation run, String command, String pattern) {
         String said = run.cluster().keelfs(command).output();
         assertTrue(Pattern.compile(pattern).matcher(said).find(), said);
+    }
+
+    @Scene("programs=0 mounts=1")
+    void fewerReplicasKeepNoNodeUnderMaintenance(Simulation run) {
+        SimulatedCluster cluster = run.cluster();
+        var watch = new ClusterWatch(run);
+        var shell = MountShell.on(run, 1);
+        for (int i = 0; i < 12; i++) {
+            shell.write("f" + i, 0, small(i));
+        }
+        cluster.require("node maintenance node2 --for 2h");
+        cluster.require("node maintenance node3 --for 2h --force");
+        cluster.require("volume set main --replicas 2 --yes --no-wait");
+        VirtualTime.sleep(10 * S);
+        assertSays(run, "status", "under maintenance: node2, node3");
+        cluster.require("node maintenance node2 --for 1s --force");
+        watch.await("two replicas", _ -> !cluster.keelfs("status").output().contains("changes to"));
+        try (var _ = run.faults().begin(FaultKind.KILL, node(run, 3))) {
+            var writes =
+                    CompletableFuture.runAsync(
+                            () -> {
+                                for (int i = 0; i < 12; i++) {
+                                    shell.append("f" + i, "x");
+                                }
+                            },
+                            Thread::startVirtualThread);
+            assertTrue(VirtualTime.await(20 * S, writes::isDone), "writes wait for node3");
+            writes.join();
+        }
+    }
+
+    /**
+     * A database rewrites scattered pages faster than a node copies them over a slow network, so
+     * all of them are left to the seal.
+     */
+    @Scene("programs=0 mounts=1 chunk-mib=32")
+    void aBusyChunkGainsAReplicaOverASlowNetwork(Simulation run) {
+        SimulatedCluster cluster = run.cluster();
+        cluster.require("volume set main --replicas 2 --yes");
+        var shell = MountShell.on(run, 1);
+        Runnable rewrite =
+                () -> {
+                    byte[] page = MountShell.bytes(++lineCount, SECTOR_BYTES);
+                    try (Descriptor file = shell.open("db")) {
+                        for (long at = 0; at < 32 * MountShell.MIB; at += 10 * SECTOR_BYTES) {
+                            assertEquals(SECTOR_BYTES, file.write(at, page, true));
+                        }
+                        file.fsync(false);
+                    }
+                };
+        rewrite.run();
+        VirtualNetwork network = SeededScheduler.active().network();
+        network.setTypicalDelay(30 * MS);
+        Runnable repair = () -> network.setTypicalDelay(MS);
+        try (var _ = run.faults().beginCustom(FaultKind.SLOW_DISK, cluster.leader(), repair);
+                var _ = new BackgroundLoop(12 * S, rewrite)) {
+            cluster.require("volume set main --replicas 3 --no-wait");
+            for (int i = 0; cluster.keelfs("status").output().contains("changes to"); i++) {
+                assertTrue(i < 40, () -> cluster.keelfs("status").output());
+                VirtualTime.sleep(10 * S);
+            }
+        }
+        try (var _ = run.faults().begin(FaultKind.KILL, node(run, 1))) {
+            assertArrayEquals(
+                    MountShell.bytes(lineCount, SECTOR_BYTES), shell.read("db", 0, SECTOR_BYTES));
+        }
     }
 
     /** A snapshot and the restart of a server interrupt the change. */

@@ -1,5 +1,6 @@
 package org.keelfs.metadata.heal;
 
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -450,11 +451,17 @@ public final class Healer {
                 || moving.waits(chunk)) {
             return false;
         }
-        ReplicaSet to = chooser.resize(row, resizes.wantedSize(row));
+        Set<NodeId> maintained = nodes.maintained(clock);
+        ReplicaSet to = chooser.resize(row, resizes.wantedSize(row), maintained);
         if (to == null && nodes.awaitsRegistrations(nowNs)) {
             return false;
         }
-        if (to == null) {
+        if (to == null && chooser.resize(row, resizes.wantedSize(row), Set.of()) != null) {
+            resizes.onTried(
+                    chunk,
+                    "some chunks wait for nodes under maintenance: "
+                            + NodeNames.in(nodes).of(maintained));
+        } else if (to == null) {
             resizes.onTried(
                     chunk,
                     "some chunks need more nodes that are up and have free space; see keelfs fsck");
@@ -473,7 +480,14 @@ public final class Healer {
         var order =
                 to.size() > row.replicas().size()
                         ? copy(row, reseal, small)
-                        : driver.shrink(row, reseal, () -> resizes.wantedSize(row) == to.size())
+                        : driver.shrink(
+                                        row,
+                                        reseal,
+                                        () ->
+                                                resizes.wantedSize(row) == to.size()
+                                                        && Collections.disjoint(
+                                                                to.nodes(),
+                                                                nodes.maintained(clock)))
                                 .thenApply(OptionalLong::of);
         follow(
                 row.id(),

@@ -615,6 +615,18 @@ public final class NodeTable {
         return lost;
     }
 
+    /** The nodes under maintenance, which may be switched off at any moment. */
+    public Set<NodeId> maintained(Clock clock) {
+        long nowMs = clock.wallNs() / 1_000_000;
+        Set<NodeId> maintained = new LinkedHashSet<>();
+        for (Node node : nodes.values()) {
+            if (!node.row.gone() && node.row.maintainedUntilMs() > nowMs) {
+                maintained.add(node.row.id());
+            }
+        }
+        return maintained;
+    }
+
     /** A replica for a message: the node's address, and the receiver's capability there. */
     public Replica describe(NodeId id, SignedCapability capability, long nowNs) {
         var replica =

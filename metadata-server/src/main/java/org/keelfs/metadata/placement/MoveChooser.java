@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.SplittableRandom;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
@@ -247,24 +248,27 @@ public final class MoveChooser {
     /**
      * The replica set with another size: the present one and more nodes, or its most widely spread
      * living members. All members of a family get the same set. Null: too few nodes can take part.
+     *
+     * @param maintained nodes that may be switched off at any moment. They neither join a set nor
+     *     stay in one that shrinks
      */
-    public @Nullable ReplicaSet resize(ChunkRow row, int size) {
+    public @Nullable ReplicaSet resize(ChunkRow row, int size, Set<NodeId> maintained) {
         List<Candidate> members = members(row.replicas());
         if (members.stream().filter(Candidate::alive).count() < row.replicas().majority()) {
             return null;
         }
         boolean grows = size > members.size();
         List<Candidate> chosen = new ArrayList<>(grows ? members : List.of());
+        Predicate<Candidate> lasts =
+                c -> !leaving.contains(c.node()) && !maintained.contains(c.node());
         // A full member could not take the writes that it has missed.
         List<Candidate> roomy =
-                members.stream()
-                        .filter(c -> c.alive() && c.hasRoom() && !leaving.contains(c.node()))
-                        .toList();
+                members.stream().filter(c -> c.alive() && c.hasRoom() && lasts.test(c)).toList();
         List<Candidate> staying = roomy.size() >= size ? roomy : members;
         List<Candidate> from =
                 (grows ? usable : staying)
                         .stream()
-                                .filter(c -> !leaving.contains(c.node()))
+                                .filter(lasts)
                                 .map(c -> grows && !FamilyMoves.hasRelatives(row) ? c : c.unused())
                                 .toList();
         // A set of five has ten subsets of three.
