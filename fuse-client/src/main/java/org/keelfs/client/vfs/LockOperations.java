@@ -1,9 +1,10 @@
 package org.keelfs.client.vfs;
 
+import java.time.Duration;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Poll;
 import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileLock;
@@ -83,13 +84,10 @@ final class LockOperations {
                 return;
             } catch (FsException e) {
                 long leftNs = RELEASE_NS - (System.nanoTime() - beganNs);
-                if (e.errno() != Errno.EAGAIN
-                        || want.kind() != LockKind.FLOCK
-                        || leftNs <= 0
-                        || Thread.currentThread().isInterrupted()) {
+                if (e.errno() != Errno.EAGAIN || want.kind() != LockKind.FLOCK || leftNs <= 0) {
                     throw e;
                 }
-                LockSupport.parkNanos(Math.min(pauseNs, leftNs));
+                Poll.pause(Duration.ofNanos(Math.min(pauseNs, leftNs)));
             }
         }
     }

@@ -110,7 +110,8 @@ final class ProgramsAcrossMountsTest {
                 try:
                     os.pwritev(appender, [b"ab"], 0, 0x20)
                 except OSError as error:
-                    assert error.errno == errno.EOPNOTSUPP
+                    if error.errno != errno.EOPNOTSUPP:
+                        raise
                     os.pwrite(files[0], b"ab", 0)
                 os.write(appender, b"!")
                 print(open(sys.argv[2]).read())
