@@ -276,10 +276,19 @@ public final class Administrator {
     /** The last backup that has succeeded must stay exact, however many fail after it. */
     private void backUp() {
         Path file = cluster.files().directory().resolve("backup" + ++nameCount);
-        if (volume.freeze(any(volume.slots), () -> succeeds("metadata backup " + file))
-                instanceof Frozen state) {
+        if (volume.freeze(any(volume.slots), () -> backsUpExactly(file)) instanceof Frozen state) {
             backup = new Backup(file, state);
         }
+    }
+
+    /** A full cluster makes no new hold, and the command then warns that its backup is inexact. */
+    private boolean backsUpExactly(Path file) {
+        String command = "metadata backup " + file;
+        if (!faults.wasFullSince(0)) {
+            return succeeds(command);
+        }
+        SimulatedCluster.Finished result = cluster.keelfs(command);
+        return result.exitCode() == 0 && !result.output().contains("too full to hold");
     }
 
     private void setQuota() {
@@ -323,9 +332,9 @@ public final class Administrator {
                 });
     }
 
-    /** Whether a backup must restore exactly. A full disk releases them all (docs/LIMITS.md). */
+    /** Whether there is a backup that must restore exactly. */
     public boolean hasBackup() {
-        return backup != null && !faults.wasFullSince(0);
+        return backup != null;
     }
 
     /**
