@@ -46,7 +46,7 @@ client_init() {
 # client SCRIPT: runs on the client, prints the output, and fails if the script fails.
 client() {
     local output
-    output=$(printf 'bash -eo pipefail -c %q </dev/null; echo; echo $?\n' "$1" |
+    output=$(printf 'bash -eo pipefail -c %q </dev/null; status=$?; echo; echo $status\n' "$1" |
         nsenter --net="/proc/$network/ns/net" socat -t 300 - TCP:10.99.0.2:7000,connect-timeout=2)
     if [ "${output##*$'\n'}" != 0 ]; then
         echo "on the client: $1: $output" >&2
