@@ -41,11 +41,17 @@ public record SystemCall(String registers) {
                     ? Set.of(4, 5, 6, 262, 332, 21, 269, 439, 89, 267, 80, 81, 254, 301, 42, 303)
                     : Set.of(79, 80, 291, 48, 439, 78, 49, 50, 27, 263, 203, 264);
 
-    /** getdents, fchmod, fchown, the xattr calls on a descriptor, ioctl and bind. */
+    /** fstat, getdents, fchmod, fchown, the xattr calls on a descriptor, ioctl and bind. */
     private static final Set<Integer> UNREPEATED =
             IS_X86
-                    ? Set.of(78, 217, 91, 93, 190, 193, 196, 199, 16, 49)
-                    : Set.of(61, 52, 55, 7, 10, 13, 16, 29, 200);
+                    ? Set.of(5, 78, 217, 91, 93, 190, 193, 196, 199, 16, 49)
+                    : Set.of(80, 61, 52, 55, 7, 10, 13, 16, 29, 200);
+
+    /** With the flag AT_EMPTY_PATH, the C library uses these two for fstat(3). */
+    private static final int NEWFSTATAT = IS_X86 ? 262 : 79;
+
+    private static final int STATX = IS_X86 ? 332 : 291;
+    private static final int AT_EMPTY_PATH = 0x1000;
 
     private static final int OPEN_BY_HANDLE_AT = IS_X86 ? 304 : 265;
     private static final int PWRITEV2 = IS_X86 ? 328 : 287;
@@ -123,10 +129,16 @@ public record SystemCall(String registers) {
         return LOOKS.contains(number());
     }
 
-    /** Whether the kernel surely passes ESTALE to the program, without a second attempt. */
+    /**
+     * Whether the call has no path that the kernel could look up again after ESTALE. The program
+     * then gets that error.
+     */
     public boolean isNeverRepeated() {
-        return UNREPEATED.contains(number())
-                || (number() == UTIMENSAT && registers.split(" ", FIELDS)[2].equals("0x0"));
+        int number = number();
+        return UNREPEATED.contains(number)
+                || (number == UTIMENSAT && argument(1) == 0)
+                || (number == NEWFSTATAT && (argument(3) & AT_EMPTY_PATH) != 0)
+                || (number == STATX && (argument(2) & AT_EMPTY_PATH) != 0);
     }
 
     /** Whether the call is known, and does not name its file by a handle as NFS servers do. */

@@ -50,6 +50,26 @@ final class ProgramsAcrossMountsTest {
         assertEquals("old\nnew\n", shell(script));
     }
 
+    /** Samba opens each file like this. The kernel does not repeat fstat(2) after ESTALE. */
+    @Test
+    void aPathDescriptorOfAFileThatAnotherMountReplacedStillWorks() {
+        String script =
+                """
+                python3 - $A $B <<'END'
+                import os, sys
+                here, there = sys.argv[1:]
+                for name in "old", "new":
+                    with open(f"{there}/{name}", "w") as file:
+                        file.write(name)
+                path = os.open(f"{here}/old", os.O_PATH)
+                os.fstat(path)
+                os.rename(f"{there}/new", f"{there}/old")
+                print([os.fstat(path).st_nlink for _ in range(3)], open(f"/proc/self/fd/{path}").read())
+                END
+                """;
+        assertEquals("[0, 0, 0] old\n", shell(script));
+    }
+
     /** The kernel keeps the expired name, and with it the inode. */
     @Test
     void aRemovedFileThatTheKernelKnowsOnlyByAnOldNameFreesItsSpace() {
