@@ -220,6 +220,31 @@ public final class Acl {
         return rights;
     }
 
+    /**
+     * Returns the mode without the permission bits that would allow somebody more than this list
+     * does, for a program that checks only the mode. A named user may or may not be in the owning
+     * group, so that entry limits the bits of both the group and the others. A named group limits
+     * only the others, because members of the owning group have at least that group's permissions.
+     *
+     * @param mode the low 12 bits of st_mode
+     * @param uid the file's owner
+     * @param gid the file's group
+     */
+    public int narrow(int mode, int uid, int gid) {
+        int mask = modeBits() >> 3 & 7;
+        int group = permissionsOf(GROUP_OBJ) & mask;
+        int others = permissionsOf(OTHER);
+        for (AclEntry e : entries) {
+            if (e.tag == USER && e.id != uid) {
+                group &= e.permissions;
+                others &= e.permissions & mask;
+            } else if (e.tag == GROUP && e.id != gid) {
+                others &= e.permissions & mask;
+            }
+        }
+        return mode & (~077 | group << 3 | others);
+    }
+
     /** Whether each entry has all rights of the mask. */
     public boolean allowsEverybody(int mask) {
         return entries.stream().allMatch(e -> (e.permissions & mask) == mask);

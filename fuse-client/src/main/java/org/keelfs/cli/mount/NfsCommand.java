@@ -8,10 +8,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
+import org.keelfs.client.rights.NfsExportedFileSystem;
+import org.keelfs.fuse.kernel.MountQuestions;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -75,6 +79,7 @@ public final class NfsCommand {
                         ExitCode.FAILURE,
                         "no NFS server here: apt-get install nfs-ganesha nfs-ganesha-vfs");
             }
+            requireAclSupport(mount);
             NfsServer before = NfsServer.load();
             List<NfsExport> exports =
                     NfsExport.with(before.exports(), real, network, readOnly, mount);
@@ -84,7 +89,7 @@ public final class NfsCommand {
                     .apply();
             warnOfNesting(exports);
             System.err.printf(
-                    "clients use: mount -t nfs THIS-HOST:%s DIR; their first writes may wait a minute (grace period)%n",
+                    "clients use: mount -t nfs -o noacl THIS-HOST:%s DIR; their first writes may wait a minute (grace period)%n",
                     real);
             System.err.printf(
                     "%s should be mounted with -o sync_namespace, or a crash of this host can lose new names%n",
@@ -97,6 +102,21 @@ public final class NfsCommand {
                                 + " are stable from now on; its clients must mount again, once");
             }
             return ExitCode.OK;
+        }
+
+        private static void requireAclSupport(Path mount) {
+            try {
+                var _ = MountQuestions.ask(mount, NfsExportedFileSystem.CAN_EXPORT);
+            } catch (FsException e) {
+                if (e.errno() != Errno.ENODATA && e.errno() != Errno.EOPNOTSUPP) {
+                    throw e;
+                }
+                throw new CliException(
+                        ExitCode.FAILURE,
+                        mount
+                                + " cannot enforce ACLs for NFS clients: mount it again with this release and the default adapter,"
+                                + " as a host rather than a user, and in this PID namespace");
+            }
         }
 
         /** The path becomes a word of a command line. */

@@ -6,6 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
+import org.keelfs.client.api.FileServer;
 
 /** Tells about local processes, from /proc (proc(5)). Stateless. */
 public final class Processes {
@@ -44,6 +45,11 @@ public final class Processes {
         } catch (IOException | NumberFormatException _) {
             return thread;
         }
+    }
+
+    /** Whether a thread belongs to this server. False for a thread that this process cannot see. */
+    public static boolean isOf(FileServer server, int thread) {
+        return FileServer.named(program(ofThread(thread))) == server;
     }
 
     /** Whether this is the real user ID of a thread. False when the thread has ended. */

@@ -75,6 +75,12 @@ public record AttributeChange(
         return new AttributeChange(mode, uid, gid, size, atimeNs, mtimeNs, ctimeNs, handle, true);
     }
 
+    /** A copy of this change with other permission bits. */
+    public AttributeChange withMode(int newMode) {
+        return new AttributeChange(
+                newMode, uid, gid, size, atimeNs, mtimeNs, ctimeNs, handle, killSuidGid);
+    }
+
     /** A copy of this change with another owner and group. */
     public AttributeChange withOwner(@Nullable Integer newUid, @Nullable Integer newGid) {
         return new AttributeChange(

@@ -4,9 +4,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.client.api.FileServer;
 import org.keelfs.client.api.Job;
 import org.keelfs.client.job.ProcessTable.ProcessStatus;
 
@@ -16,9 +16,6 @@ import org.keelfs.client.job.ProcessTable.ProcessStatus;
  * job is forgotten soon after its last process ends, since Linux reuses session IDs. Thread-safe.
  */
 final class JobTable {
-    /** File servers that act for many users. smbd adds its role or its client to its name. */
-    private static final Pattern GATEWAY = Pattern.compile("smbd([\\[:-].*)?|ganesha\\.nfsd");
-
     /** Ends a walk up a process tree that changes while it is read. */
     private static final int ANCESTORS_MAX = 256;
 
@@ -84,7 +81,7 @@ final class JobTable {
     private LiveJob inspect(int session, int thread, int ancestorsLeft) {
         int member = processes.status(session) != null ? session : thread;
         ProcessStatus leader = processes.status(member);
-        if (leader != null && leader.uid() == 0 && GATEWAY.matcher(leader.program()).matches()) {
+        if (leader != null && leader.uid() == 0 && FileServer.named(leader.program()) != null) {
             return new LiveJob(Job.GATEWAY, leader, member);
         }
         return new LiveJob(

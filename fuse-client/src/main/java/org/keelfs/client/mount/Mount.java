@@ -12,11 +12,15 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.activity.Inspector;
 import org.keelfs.client.activity.MountInspector;
+import org.keelfs.client.activity.Processes;
+import org.keelfs.client.api.FileServer;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.job.Jobs;
 import org.keelfs.client.kernel.RootedKernelCache;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.rights.IdMappedFileSystem;
+import org.keelfs.client.rights.NfsExportedFileSystem;
+import org.keelfs.client.vfs.Vfs;
 import org.keelfs.fuse.FuseMount;
 import org.keelfs.fuse.jnr.JnrMount;
 import org.keelfs.fuse.kernel.KernelMount;
@@ -108,7 +112,7 @@ public final class Mount {
             boolean _ = config.stateDir().resolve(UNSAVED_FILE).toFile().delete();
             lostAndFound.start();
             mount.start(
-                    forKernel(subtree.open(stack.fileSystem()), mount),
+                    forKernel(subtree.open(stack.fileSystem()), mount, stack.vfs()),
                     inspector(stack, subtree, jobs));
             Runtime.getRuntime().addShutdownHook(hook);
             // SIGHUP only opens the log again. CertificateRenewer renews the certificate.
@@ -140,11 +144,20 @@ public final class Mount {
         MountIdentity.disown(stateDir);
     }
 
-    private static FileSystem forKernel(FileSystem files, FuseMount mount) {
-        return files.rights().isPerson()
-                ? new IdMappedFileSystem(
-                        files, Host.ownId("unix:uid"), Host.ownId("unix:gid"), mount.cache())
-                : files;
+    private static FileSystem forKernel(FileSystem files, FuseMount mount, Vfs vfs) {
+        if (files.rights().isPerson()) {
+            return new IdMappedFileSystem(
+                    files, Host.ownId("unix:uid"), Host.ownId("unix:gid"), mount.cache());
+        }
+        // libfuse answers stat(2) from a lookup, so the jnr adapter cannot be exported.
+        if (!(mount instanceof KernelMount)) {
+            return files;
+        }
+        return new NfsExportedFileSystem(
+                files,
+                mount.cache(),
+                thread -> Processes.isOf(FileServer.NFS_GANESHA, thread),
+                vfs::invalidateAllAttributes);
     }
 
     private static Inspector inspector(ClientStack stack, Subtree subtree, Jobs jobs) {

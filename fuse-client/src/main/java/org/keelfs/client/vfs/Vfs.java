@@ -293,6 +293,11 @@ public final class Vfs implements FileSystem {
         cache.clear();
     }
 
+    /** Makes the kernel ask again for the attributes of every inode. Never waits for a request. */
+    public void invalidateAllAttributes() {
+        leases.held().forEach(kernel::invalidateAttributes);
+    }
+
     /** The host was suspended. The kernel must ask again before it shows cached state. */
     public void onSuspended() {
         for (InodeId inode : leases.held()) {

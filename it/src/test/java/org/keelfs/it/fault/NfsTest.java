@@ -72,6 +72,66 @@ final class NfsTest {
     }
 
     @Test
+    void whatAnAclDeniesIsDeniedThroughNfs() {
+        run(
+                """
+                cp ${KEELFS%/*/*}/it/src/test/resources/nfs/permissions.py $A; permissions="python3 $A/permissions.py"
+                mkdir $A/acls; $permissions make $A/acls; $permissions try $A/acls | sort >local
+                # The kernel of the gateway has cached the real modes when the server starts.
+                while [ ! -e started ]; do ls -l $B/acls >modes; sleep 0.5; done & lister=$!
+                start_gateway one $D/mnt2 "$export"; touch started; wait $lister
+                for v in 3 4; do
+                    client_mount $v /mnt/$N $v
+                    # Local programs of the gateway see no difference meanwhile.
+                    client "python3 /mnt/$v/permissions.py try /mnt/$v/acls" >allowed$v & remote=$!
+                    while kill -0 $remote 2>/dev/null; do
+                        $permissions try $B/acls | sort | diff - local
+                        diff <(cd $A/acls; stat -c '%n %a' *) <(cd $B/acls; stat -c '%n %a' *)
+                    done
+                    wait $remote
+                    is "$(sort allowed$v | comm -23 - local | xargs)" ''
+                    diff <(grep 'harmless\\|^1000 ' local) <(grep 'harmless\\|^1000 ' allowed$v | sort)
+
+                    # An ACL that is set on the gateway, or on another host, counts at once.
+                    for host in $A $B; do
+                        echo secret >$host/late; chmod 644 $host/late
+                        read="setpriv --reuid 1001 --regid 1001 --clear-groups dd if=/mnt/$v/late iflag=direct status=none"
+                        await "client '$read' >/dev/null"; ls -l $B >/dev/null
+                        setfacl -m u:1001:- $host/late
+                        exits 1 client "$read"; says 'Permission denied'
+                        rm $host/late
+                    done
+                done
+                """);
+    }
+
+    @Test
+    void anOrdinaryUserCopiesTreesAndWritesModesBackWithoutDamage() {
+        run(
+                """
+                start_gateway one $D/mnt2 "$export"
+                options=$(sed -n 's/^clients use: mount -t nfs \\(.*\\)THIS-HOST.*/\\1/p' one/said)
+                as_owner() { client "cd /mnt/$v; setpriv --reuid 1000 --regid 1000 --clear-groups sh -ec '$1'"; }
+                acl_of() { getfacl -cnEp $1 | xargs; }
+                for v in 3 4; do
+                    client "mkdir /mnt/$v; mount -t nfs $options -o vers=$v,actimeo=1 $ADDRESS:/mnt/$N /mnt/$v"
+                    touch $A/f$v; chown 1000:1000 $A/f$v; setfacl --set u::rw,u:1001:rw,u:1002:-,g::r,o::r $A/f$v
+                    as_owner "chmod --reference=f$v f$v; chmod u+x f$v"
+                    is "$(acl_of $A/f$v)" 'user::rwx user:1001:rw- user:1002:--- group::r-- mask::rw- other::r--'
+
+                    # A permission that the client sees and removes is removed for everybody.
+                    touch $A/g$v; chown 1000:1000 $A/g$v; setfacl --set u::rw,u:1001:rw,g::r,o::r $A/g$v
+                    as_owner "chmod go-rwx g$v"
+                    is "$(acl_of $A/g$v)" 'user::rw- user:1001:rw- group::r-- mask::--- other::---'
+
+                    as_owner "mkdir -p /tmp/tree$v/d; echo x >/tmp/tree$v/d/f; chmod 444 /tmp/tree$v/d/f; chmod 555 /tmp/tree$v/d
+                        cp -a /tmp/tree$v .; cp -a tree$v again$v; diff -r /tmp/tree$v again$v"
+                    is "$(stat -c %a $A/again$v/d{,/f} | xargs)" '555 444'
+                done
+                """);
+    }
+
+    @Test
     void writersAndLocksOutliveARebootAndAFailover() {
         run(
                 """
