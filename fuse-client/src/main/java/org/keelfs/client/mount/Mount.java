@@ -20,6 +20,7 @@ import org.keelfs.client.kernel.RootedKernelCache;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.rights.IdMappedFileSystem;
 import org.keelfs.client.rights.NfsExportedFileSystem;
+import org.keelfs.client.rights.SambaSharedFileSystem;
 import org.keelfs.client.vfs.Vfs;
 import org.keelfs.fuse.FuseMount;
 import org.keelfs.fuse.jnr.JnrMount;
@@ -154,7 +155,8 @@ public final class Mount {
             return files;
         }
         return new NfsExportedFileSystem(
-                files,
+                new SambaSharedFileSystem(
+                        files, thread -> Processes.isOf(FileServer.SAMBA, thread)),
                 mount.cache(),
                 thread -> Processes.isOf(FileServer.NFS_GANESHA, thread),
                 vfs::invalidateAllAttributes);
