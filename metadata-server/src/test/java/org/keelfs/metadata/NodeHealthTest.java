@@ -290,6 +290,19 @@ final class NodeHealthTest {
     }
 
     @Test
+    void aNodeUnderMaintenanceIsTheLastChoiceForNewChunks() throws IOException {
+        add(8, 8, 8);
+        assertEquals(0, order("node1", NodeDuty.MAINTAINED).getErrno());
+        assertEquals(3, newChunk().getReplicasCount());
+        add(1);
+        for (int i = 0; i < 5; i++) {
+            assertEquals(
+                    List.of(2, 3, 4),
+                    newChunk().getReplicasList().stream().map(r -> r.getNode()).sorted().toList());
+        }
+    }
+
+    @Test
     void aNodeWithABadDiskIsTheLastChoiceForNewChunks() throws IOException {
         add(8, 8, 8);
         report(1, disk(8 * GIB, 8 * GIB).setDiskFailing(true).setDiskErrors(10));

@@ -110,7 +110,7 @@ final class PlacementModel {
         List<ReplicaSet> placed = new ArrayList<>();
         int nodes = table.living(0).size();
         while (3 * placed.size() < share * UNITS_PER_DISK * nodes) {
-            ReplicaSet set = table.choose(3, ++seed, 0);
+            ReplicaSet set = table.choose(3, Set.of(), ++seed, 0);
             table.notePlaced(set.nodes(), List.of());
             add(set, 1);
             placed.add(set);

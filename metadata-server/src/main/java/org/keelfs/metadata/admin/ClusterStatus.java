@@ -217,7 +217,7 @@ public final class ClusterStatus {
         for (var volume : volumes.entrySet()) {
             int replicas = volume.getKey();
             try {
-                var _ = nodes.choose(replicas, 0, nowNs);
+                var _ = nodes.choose(replicas, Set.of(), 0, nowNs);
                 free = replicas * nodes.placeableBytes(replicas, nowNs);
             } catch (FsException e) {
                 free = e.errno() == Errno.ENOSPC ? 0 : free;

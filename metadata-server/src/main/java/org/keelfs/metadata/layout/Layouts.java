@@ -167,7 +167,8 @@ public final class Layouts {
         @Override
         public ReplicaSet position(int replicas, long epoch) {
             try {
-                ReplicaSet chosen = nodes.choose(replicas, epoch, clock.nanoTime());
+                ReplicaSet chosen =
+                        nodes.choose(replicas, nodes.maintained(clock), epoch, clock.nanoTime());
                 nodes.notePlaced(chosen.nodes(), List.of());
                 return chosen;
             } catch (FsException e) {

@@ -736,11 +736,19 @@ public final class NodeTable {
                 .collect(Collectors.toUnmodifiableSet());
     }
 
-    /** {@link Placement#choose}. Draining and unreachable nodes are the last choice. */
-    public ReplicaSet choose(int replicas, long seed, long nowNs) {
+    /**
+     * Chooses the nodes of a new chunk with {@link Placement#choose}. Draining and unreachable
+     * nodes are the last choice.
+     *
+     * @param avoided further nodes that get a replica only if the other live nodes are too few
+     */
+    public ReplicaSet choose(int replicas, Set<NodeId> avoided, long seed, long nowNs) {
         List<Candidate> all = candidates(_ -> true, nowNs);
+        Set<NodeId> last = new LinkedHashSet<>(lastChoices());
+        last.addAll(avoided);
+        List<Candidate> preferred = all.stream().filter(c -> !last.contains(c.node())).toList();
         return new ReplicaSet(
-                reuse(Placement.choose(all, lastChoices(), replicas, seed).nodes(), all, seed));
+                reuse(Placement.choose(all, last, replicas, seed).nodes(), preferred, seed));
     }
 
     /** {@link FragmentPlacement#choose}. */
@@ -752,13 +760,7 @@ public final class NodeTable {
     private List<NodeId> reuse(List<NodeId> proposal, List<Candidate> candidates, long seed) {
         Map<NodeId, Candidate> usable = HashMap.newHashMap(candidates.size());
         candidates.forEach(each -> usable.put(each.node(), each));
-        return copysets.reuse(
-                proposal,
-                id ->
-                        nodes.get(id) instanceof Node node && !isLastChoice(node)
-                                ? usable.get(id)
-                                : null,
-                seed);
+        return copysets.reuse(proposal, usable::get, seed);
     }
 
     /** The node sets in use. */
