@@ -105,8 +105,13 @@ function words(wait) {
 }
 
 function showFigures(view) {
-  $('space').textContent = `${bytes(view.usedBytes)} of ${bytes(view.totalBytes)}`;
-  $('space-used').value = view.totalBytes ? view.usedBytes / view.totalBytes : 0;
+  const { totalBytes, freeBytes, usedBytes, storedBytes } = view.cluster.space;
+  $('space').textContent = `${bytes(freeBytes)} free of ${bytes(totalBytes)}`;
+  $('space-used').value = totalBytes ? usedBytes / totalBytes : 0;
+  $('stored').textContent = storedBytes === null ? `Keelfs and other data take ${bytes(usedBytes)}`
+    : `Keelfs stores ${bytes(storedBytes)}, counting all replicas`;
+  $('other').hidden = storedBytes === null;
+  $('other').textContent = `Other data and overhead take ${bytes(Math.max(0, usedBytes - storedBytes))}`;
   $('full').textContent = view.daysLeft === null ? 'Use does not grow, or is not known yet' : `Full in about ${days(view.daysLeft)}`;
   const { packs, inodes, chunks, leases, deletedChunksWaiting } = view.cluster;
   $('counts').textContent = [plural(inodes, 'inode'), plural(chunks, 'chunk'), plural(leases, 'lease'),
@@ -118,8 +123,8 @@ function showFigures(view) {
     const now = view.operations[kind] ?? { perSecond: 0, bytesPerSecond: 0, p50Ms: 0, p99Ms: 0 };
     const moves = kind === 'read' || kind === 'write';
     $(kind).textContent = moves ? `${bytes(now.bytesPerSecond)}/s` : `${count(now.perSecond)}/s`;
-    const latency = now.perSecond ? `latency p50 ${milliseconds(now.p50Ms)}, p99 ${milliseconds(now.p99Ms)}` : 'idle';
-    $(`${kind}-latency`).textContent = moves && now.perSecond ? `${count(now.perSecond)}/s, ${latency}` : latency;
+    const latency = now.perSecond ? `p50 ${milliseconds(now.p50Ms)}\np99 ${milliseconds(now.p99Ms)}` : 'idle';
+    $(`${kind}-latency`).textContent = moves && now.perSecond ? `${count(now.perSecond)} calls/s\n${latency}` : latency;
   }
 }
 
@@ -236,7 +241,19 @@ async function act(what, node, question) {
 
 const plots = [];
 
-function plot(id, series, format, data) {
+/** Steps between the ticks of an axis, chosen so that its labels are round and all different. */
+const BINARY_STEPS = Array.from({ length: 60 }, (_, i) => 2 ** i);
+const DECIMAL_STEPS = Array.from({ length: 10 }, (_, i) => [1, 2, 5].map((digit) => digit * 10 ** (i - 1))).flat();
+
+/** The time axis ends at the newest point. For a single point, uPlot would show the next 1,000 days. */
+function timeRange(chart, from, to) {
+  const times = chart.data[0];
+  if (times.length > 1) return [from, to]; // All points, or those that the user has zoomed in on.
+  const last = times[0] ?? Date.now() / 1000;
+  return [last - 60, last];
+}
+
+function plot(id, series, format, data, steps = BINARY_STEPS) {
   const style = getComputedStyle(document.documentElement);
   const axis = { stroke: style.getPropertyValue('--soft'), grid: { stroke: style.getPropertyValue('--line'), width: 1 } };
   const box = $(id);
@@ -246,8 +263,8 @@ function plot(id, series, format, data) {
     width: width(),
     height: 190,
     cursor: { y: false },
-    scales: { y: { range: (_, low, high) => [0, Math.max(high * 1.1, 1)] } },
-    axes: [axis, { ...axis, size: 80, values: (_, ticks) => ticks.map(format) }],
+    scales: { x: { range: timeRange }, y: { range: (_, low, high) => [0, Math.max(high * 1.1, 1)] } },
+    axes: [{ ...axis, space: 80 }, { ...axis, size: 80, incrs: steps, space: 24, values: (_, ticks) => ticks.map(format) }],
     series: [{ value: (_, at) => (at == null ? '-' : new Date(at * 1000).toLocaleString()) },
       ...series.map(([label, stroke]) => ({ label, stroke, width: 1.5, value }))],
   }, data, box);
@@ -264,16 +281,21 @@ function columns(samples, kinds, figure) {
 async function drawHistory() {
   const { samples, space } = await (await fetchOwn('history')).json();
   const colored = (kinds) => kinds.map((kind) => [kind, COLORS[kind]]);
-  for (const [id, kinds, figure, format] of [
-    ['throughput', ['read', 'write'], 'bytesPerSecond', (value) => `${bytes(value)}/s`],
-    ['operations', KINDS, 'perSecond', count],
-    ['latency', KINDS, 'p99Ms', count],
+  for (const [id, kinds, figure, format, steps] of [
+    ['throughput', ['read', 'write'], 'bytesPerSecond', (value) => `${bytes(value)}/s`, BINARY_STEPS],
+    ['operations', KINDS, 'perSecond', count, DECIMAL_STEPS],
+    ['latency', KINDS, 'p99Ms', count, DECIMAL_STEPS],
   ]) {
-    const made = plot(id, colored(kinds), format, columns(samples, kinds, figure));
+    const made = plot(id, colored(kinds), format, columns(samples, kinds, figure), steps);
     plots.push(() => made.setData(columns(samples, kinds, figure)));
   }
-  plot('growth', [['used', COLORS.read], ['total', COLORS.metadata]], bytes,
-    [space.map((point) => point.atS), space.map((point) => point.usedBytes), space.map((point) => point.totalBytes)]);
+  const growth = plot('growth', [['used', COLORS.read], ['total', COLORS.metadata]], bytes, [[], [], []]);
+  // The history has one point an hour, so the present is added as its last point.
+  plots.push((view) => {
+    const now = { atS: view.atMs / 1000, ...view.cluster.space };
+    const points = [...space.filter((point) => point.atS < now.atS), now];
+    growth.setData(['atS', 'usedBytes', 'totalBytes'].map((figure) => points.map((point) => point[figure])));
+  });
   return samples;
 }
 
@@ -294,7 +316,7 @@ async function start() {
     showEvents(view.events);
     if (!samples.length || samples.at(-1).atMs < view.atMs) samples.push({ atMs: view.atMs, operations: view.operations });
     if (samples.length > SAMPLES_MAX) samples.shift();
-    plots.forEach((redraw) => redraw());
+    plots.forEach((redraw) => redraw(view));
   };
   setInterval(() => {
     const seconds = Math.round((Date.now() - last) / 1000);

@@ -22,6 +22,9 @@ async function show() {
   fill($('quotas'), quotas.sort((one, other) => fraction(other) - fraction(one)).map(quotaRow));
   fill($('directories'), ofKind('directory'));
   fill($('users'), ofKind('user'));
+  for (const table of document.querySelectorAll('table:not(:has(td))')) {
+    table.after(element('p', { className: 'note', textContent: 'None yet.' }));
+  }
 }
 
 show().catch(() => { $('outcome').hidden = false; });

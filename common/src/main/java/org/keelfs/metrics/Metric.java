@@ -70,7 +70,7 @@ public enum Metric {
             "keelfs_cluster_healing_chunks", "Chunks that are being copied to another node"),
     CLUSTER_SPACE(
             "keelfs_cluster_space_bytes",
-            "Space of all storage nodes that chunks can take: total and free",
+            "Disk space of all storage nodes: total, free for new chunks, and stored by Keelfs",
             "kind"),
     NODE_UP("keelfs_node_up", "1: the storage node sends heartbeats", "node"),
     NODE_SPACE("keelfs_node_space_bytes", "Space of a node's disk: total and free", "node", "kind"),

@@ -31,6 +31,7 @@ public record ClusterReport(
         List<String> attention,
         long chunks,
         List<Missing> missing,
+        SpaceReport space,
         PackReport packs,
         SnapshotReport snapshots,
         BackupReport backups,
@@ -143,6 +144,7 @@ public record ClusterReport(
                 status.getShortChunksList().stream()
                         .map(each -> new Missing(each.getLeft(), each.getOf(), each.getChunks()))
                         .toList(),
+                SpaceReport.of(status),
                 PackReport.of(status),
                 SnapshotReport.of(status),
                 BackupReport.of(status),

@@ -163,6 +163,7 @@ public final class RunningNode implements AutoCloseable {
                     new StoreReports(
                             config,
                             listener.address().getPort(),
+                            config.fileSystemId(),
                             store,
                             index,
                             files.calls(),

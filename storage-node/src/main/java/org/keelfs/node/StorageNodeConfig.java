@@ -1,9 +1,11 @@
 package org.keelfs.node;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Set;
+import java.util.UUID;
 import org.keelfs.config.ConfigException;
 import org.keelfs.config.Setting;
 import org.keelfs.node.store.StoreOptions;
@@ -114,6 +116,7 @@ public record StorageNodeConfig(
     private static final int READ_THREADS_MAX = 16;
 
     private static final Path HOST_NAME = Path.of("/proc/sys/kernel/hostname");
+    private static final Path BOOT_ID = Path.of("/proc/sys/kernel/random/boot_id");
 
     public StorageNodeConfig {
         if (advertisedHost.isEmpty() && WILDCARDS.contains(host)) {
@@ -136,6 +139,20 @@ public record StorageNodeConfig(
             return Files.readString(HOST_NAME).strip();
         } catch (IOException _) {
             return "";
+        }
+    }
+
+    /**
+     * Identifies the file system of the data directory by the running kernel and the device number,
+     * because host names can be configured and differ between containers. Returns 0 if unknown.
+     */
+    long fileSystemId() {
+        try {
+            String name = Files.readString(BOOT_ID) + Files.getAttribute(dataDir, "unix:dev");
+            return UUID.nameUUIDFromBytes(name.getBytes(StandardCharsets.UTF_8))
+                    .getMostSignificantBits();
+        } catch (IOException | UnsupportedOperationException _) {
+            return 0;
         }
     }
 

@@ -18,11 +18,13 @@ import org.keelfs.wire.proto.MetadataProto.RegisterNodeRequest;
  * Describes the store to the metadata server.
  *
  * @param port at which the node listens
+ * @param fileSystemId see {@link StorageNodeConfig#fileSystemId}
  * @param disk adds to a heartbeat what the server should know of the disk
  */
 record StoreReports(
         StorageNodeConfig config,
         int port,
+        long fileSystemId,
         SectorStore store,
         ChunkIndex index,
         StallWatch diskCalls,
@@ -56,6 +58,8 @@ record StoreReports(
                         .setStoreIdentity(ByteString.copyFrom(store.identity().identity()))
                         .setTotalBytes(store.totalBytes())
                         .setFreeBytes(store.freeBytes())
+                        .setFileSystemId(fileSystemId)
+                        .setStoredBytes(store.liveBytes())
                         .setChunks(index.chunkCount())
                         .addAllDamaged(index.damagedChunks(MessageLimits.TOLD_CHUNKS_MAX))
                         .setStart(store.identity().start())

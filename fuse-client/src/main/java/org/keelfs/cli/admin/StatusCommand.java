@@ -20,6 +20,7 @@ import org.keelfs.report.QuotaReport;
 import org.keelfs.report.ReplicationReport;
 import org.keelfs.report.SessionReport;
 import org.keelfs.report.SnapshotReport;
+import org.keelfs.report.SpaceReport;
 import org.keelfs.report.Units;
 import org.keelfs.report.UpgradeReport;
 import org.keelfs.wire.MessageLimits;
@@ -165,6 +166,7 @@ public final class StatusCommand implements Callable<Integer> {
             nodes(StatusReply.newBuilder().addAllNodes(notable).build()).print();
         }
         List<NodeStatus> up = all.stream().filter(node -> node.getState() == NodeState.UP).toList();
+        List<NodeStatus> disks = SpaceReport.onePerFileSystem(up);
         var used =
                 up.stream()
                         .filter(node -> node.getTotalBytes() > 0)
@@ -179,11 +181,11 @@ public final class StatusCommand implements Callable<Integer> {
                         : ": %s of %s free, fullest disk %d %%, %s/s"
                                 .formatted(
                                         Units.bytes(
-                                                up.stream()
+                                                disks.stream()
                                                         .mapToLong(NodeStatus::getFreeBytes)
                                                         .sum()),
                                         Units.bytes(
-                                                up.stream()
+                                                disks.stream()
                                                         .mapToLong(NodeStatus::getTotalBytes)
                                                         .sum()),
                                         used.getMax(),

@@ -5,6 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileStore;
@@ -17,6 +19,8 @@ import java.time.ZoneId;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipFile;
@@ -75,6 +79,16 @@ final class DashboardTest {
                     .map(element => element.tagName + '.' + element.className + '#' + element.id);
             """;
 
+    /** Times in the audit log that take more than one line. */
+    private static final String WRAPPED_TIMES =
+            """
+            return [...document.querySelectorAll('#entries td:first-child')].filter(cell => {
+                const text = document.createRange();
+                text.selectNodeContents(cell);
+                return text.getClientRects().length > 1;
+            }).map(cell => cell.textContent);
+            """;
+
     @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
     static Path directory;
 
@@ -110,8 +124,8 @@ final class DashboardTest {
                         .resolve("cluster.yaml"));
         Path store = Files.createDirectories(cluster.data("metadata1"));
         FileStore disk = Files.getFileStore(store);
-        long total = NODES * disk.getTotalSpace();
-        long used = total - NODES * disk.getUsableSpace();
+        long total = disk.getTotalSpace();
+        long used = total - disk.getUsableSpace();
         long daily = (total - used) / DAYS_LEFT;
         long now = System.currentTimeMillis() / 1_000;
         try (var database = RocksStore.open(store.resolve("store"), StoreBudget.SMALL)) {
@@ -220,6 +234,68 @@ final class DashboardTest {
             assertEquals(0L, browser.script("return document.images.length"));
         } finally {
             showCluster();
+        }
+    }
+
+    @Test
+    void aLongPathInTheAuditLogNeitherWrapsTheTimeNorWidensThePage() {
+        String name = "long".repeat(60);
+        cluster.shell("mkdir " + name + "; sync .", SHELL).orThrow();
+        try {
+            browser.element("nav a[href='audit.html']").click();
+            browser.await("#entries", name);
+            for (int width : List.of(1280, 800, 400)) {
+                browser.resize(width, 1000, false);
+                assertEquals(List.of(), browser.script(WRAPPED_TIMES), "width " + width);
+                assertEquals(
+                        0L,
+                        browser.script(
+                                "const box = $('entries').parentNode; return box.scrollWidth - box.clientWidth"));
+            }
+        } finally {
+            browser.resize(1280, 1000, false);
+            showCluster();
+        }
+    }
+
+    /** All nodes of this cluster are on one file system, which also holds other files. */
+    @Test
+    void theSpaceCardCountsASharedDiskOnceAndOtherFilesApart() throws IOException {
+        cluster.shell("head -c 8M /dev/urandom > counted; sync counted", SHELL).orThrow();
+        long diskBytes = Files.getFileStore(directory).getTotalSpace();
+        String card = browser.text("#space");
+        assertEquals(diskBytes, bytesAfter("of ", card), diskBytes * 0.06, card);
+        Cluster.await(
+                SHELL,
+                "three replicas of the file",
+                () -> bytesAfter("Keelfs stores ", browser.text("#stored")) >= 24 << 20);
+        String stored = browser.text("#stored");
+        assertTrue(bytesAfter("Keelfs stores ", stored) < 1 << 30, stored);
+        JsonNode space =
+                new ObjectMapper()
+                        .readTree(cluster.admin("status", "--json").output())
+                        .get("space");
+        assertEquals(diskBytes, space.get("totalBytes").asLong(), diskBytes * 0.01);
+        assertTrue(space.get("storedBytes").asLong() >= 24 << 20, space::toString);
+    }
+
+    private static double bytesAfter(String words, String text) {
+        Matcher size = Pattern.compile(words + "([0-9.]+)\\h(.)").matcher(text);
+        assertTrue(size.find(), text);
+        return Double.parseDouble(size.group(1)) * Math.pow(1024, "BKMGTP".indexOf(size.group(2)));
+    }
+
+    /** A new cluster has a single point, for which uPlot by itself shows the next 1,000 days. */
+    @Test
+    void aChartWithOnePointEndsAtThatPoint() {
+        long nowS = System.currentTimeMillis() / 1_000;
+        browser.script(
+                "window.chart = plot('growth', [['used', 'red']], bytes, [[arguments[0]], [0]])",
+                nowS);
+        try {
+            assertEquals(nowS, browser.script("return chart.scales.x.max"));
+        } finally {
+            browser.script("chart.destroy()");
         }
     }
 
@@ -349,7 +425,7 @@ final class DashboardTest {
         try (Background _ = cluster.inBackground(work.formatted(cluster.mount(2)), SHELL)) {
             browser.await("#read", "MiB/s");
             browser.await("#fsync-latency", "p99");
-            browser.resize(1280, 720, false);
+            browser.resize(1280, 760, false);
             screenshot("dashboard");
             browser.resize(1280, 1000, false);
         }

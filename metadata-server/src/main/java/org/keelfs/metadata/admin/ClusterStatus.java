@@ -247,8 +247,11 @@ public final class ClusterStatus {
         NodeReport report = node.report();
         boolean alive = nodes.isAlive(row.id(), nowNs);
         long maintainedMs = row.maintainedUntilMs() - clock.wallNs() / 1_000_000;
-        return NodeStatus.newBuilder()
-                .setRelease(report.release())
+        var status = NodeStatus.newBuilder().setFileSystemId(report.fileSystemId());
+        if (report.storedBytes() instanceof Long storedBytes) {
+            status.setStoredBytes(storedBytes);
+        }
+        return status.setRelease(report.release())
                 .setLastScrubMs(report.lastScrubMs())
                 .setDamagedSectors(report.damagedSectors())
                 .setRepairedSectors(report.repairedSectors())

@@ -14,10 +14,10 @@ import org.keelfs.report.ClusterReport.MountSummary;
 import org.keelfs.report.ClusterReport.Operations;
 import org.keelfs.report.ClusterReport.Waiting;
 import org.keelfs.report.PackReport;
+import org.keelfs.report.SpaceReport;
 import org.keelfs.wire.proto.MetadataProto.MemberStatus;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
 import org.keelfs.wire.proto.MetadataProto.ShortChunks;
-import org.keelfs.wire.proto.MetadataProto.StatusReply;
 
 /**
  * Metrics of the whole cluster: safety of the data, slow nodes, full nodes and waiting mounts.
@@ -33,14 +33,7 @@ public record ClusterMetrics(Monitor monitor) {
                 () -> new ClusterHealth(monitor.status()).attention().size());
         meters.gauge(Metric.CLUSTER_HEALING, () -> monitor.status().getHealingChunks());
         meters.gauges(Metric.CLUSTER_UNDER_REPLICATED, this::shortChunks);
-        meters.gauges(
-                Metric.CLUSTER_SPACE,
-                Meters.of(
-                        Map.of(
-                                "total",
-                                this::totalBytes,
-                                "free",
-                                () -> monitor.status().getFreeBytes())));
+        meters.gauges(Metric.CLUSTER_SPACE, this::clusterSpace);
         meters.gauges(
                 Metric.CLUSTER_PACKS,
                 Meters.of(
@@ -101,9 +94,15 @@ public record ClusterMetrics(Monitor monitor) {
                 .map(each -> new Sample(each.getValue(), each.getKey().toString()));
     }
 
-    private double totalBytes() {
-        StatusReply status = monitor.status();
-        return (double) (status.getUsedBytes() + status.getFreeBytes());
+    private Stream<Sample> clusterSpace() {
+        var space = SpaceReport.of(monitor.status());
+        var samples = new ArrayList<Sample>();
+        samples.add(new Sample(space.totalBytes(), "total"));
+        samples.add(new Sample(space.freeBytes(), "free"));
+        if (space.storedBytes() instanceof Long storedBytes) {
+            samples.add(new Sample(storedBytes, "stored"));
+        }
+        return samples.stream();
     }
 
     private Stream<Sample> nodes(ToDoubleFunction<NodeStatus> value) {

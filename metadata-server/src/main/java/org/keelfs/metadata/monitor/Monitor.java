@@ -48,8 +48,6 @@ public final class Monitor implements Runnable, AutoCloseable {
             long atMs,
             ClusterReport cluster,
             Map<String, Operations> operations,
-            long usedBytes,
-            long totalBytes,
             @Nullable Double daysLeft,
             List<Event> events) {}
 
@@ -125,11 +123,12 @@ public final class Monitor implements Runnable, AutoCloseable {
             events.add((alert.over() ? "over: " : "alert: ") + alert.text());
             sender.send(alert);
         }
-        long free = now.getFreeBytes();
-        long total = now.getUsedBytes() + free;
-        var point = new SpacePoint(nowMs / 1_000, total - free, total);
-        // After a restart of the server the nodes report one after the other.
-        if (total > 0 && now.getNodesList().stream().allMatch(node -> node.getTotalBytes() > 0)) {
+        var cluster = ClusterReport.of(now);
+        long total = cluster.space().totalBytes();
+        var point = new SpacePoint(nowMs / 1_000, cluster.space().usedBytes(), total);
+        // The nodes report one after the other, and only their first heartbeat, which also names
+        // their release, says which of them share a file system.
+        if (total > 0 && now.getNodesList().stream().noneMatch(n -> n.getRelease().isEmpty())) {
             space.add(point);
         }
         var left = space.daysLeft(point);
@@ -138,10 +137,8 @@ public final class Monitor implements Runnable, AutoCloseable {
                 now,
                 new View(
                         nowMs,
-                        ClusterReport.of(now),
+                        cluster,
                         operations,
-                        total - free,
-                        total,
                         left.isPresent() ? left.getAsDouble() : null,
                         events.latest()));
     }

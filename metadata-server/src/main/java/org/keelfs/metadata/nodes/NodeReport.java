@@ -11,6 +11,8 @@ import org.keelfs.wire.MessageLimits;
  * node.
  *
  * @param release its version; empty: the node has not told yet
+ * @param fileSystemId equal for nodes that share a file system; 0: unknown
+ * @param storedBytes of its replicas and fragments; null: the node has not reported them
  * @param chunks replicas that it has
  * @param trafficBytes sent and received
  * @param lastScrubMs end of the last complete scrub, milliseconds since 1970; 0: there was none
@@ -29,6 +31,8 @@ public record NodeReport(
         String release,
         long totalBytes,
         long freeBytes,
+        long fileSystemId,
+        @Nullable Long storedBytes,
         long chunks,
         long trafficBytes,
         long lastScrubMs,
@@ -48,6 +52,8 @@ public record NodeReport(
                 "",
                 totalBytes,
                 freeBytes,
+                0,
+                null,
                 chunks,
                 0,
                 0,

@@ -279,6 +279,8 @@ public final class NodeService {
                 Release.reported(request.getRelease()),
                 plausible(request.getTotalBytes()),
                 plausible(request.getFreeBytes()),
+                request.getFileSystemId(),
+                request.hasStoredBytes() ? plausible(request.getStoredBytes()) : null,
                 request.getChunks(),
                 request.getTrafficBytes(),
                 request.getLastScrubMs(),
