@@ -46,7 +46,8 @@ public final class BootWaits {
         await(() -> clockProblem(cert), meanwhile);
     }
 
-    private static @Nullable String clockProblem(Path cert) {
+    /** Says that the clock has not reached the start of this certificate, or returns null. */
+    public static @Nullable String clockProblem(Path cert) {
         try {
             Instant from = TlsIdentity.readCertificate(cert).getNotBefore().toInstant();
             return Instant.now().isBefore(from)

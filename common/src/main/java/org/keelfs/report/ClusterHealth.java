@@ -22,7 +22,7 @@ import org.keelfs.wire.proto.MetadataProto.StatusReply;
  */
 public record ClusterHealth(StatusReply status) {
     /** A node with less free space, in percent, needs attention. */
-    private static final int FREE_MIN = 10;
+    public static final int FREE_MIN = 10;
 
     /** A node is slow when it takes this many times as long as the others, and this long. */
     private static final int SLOWER = 5;
@@ -30,10 +30,10 @@ public record ClusterHealth(StatusReply status) {
     private static final long SLOW_US = 20_000;
 
     /** Clocks that differ by more give files wrong times. */
-    private static final long CLOCK_MS = 2_000;
+    public static final long CLOCK_MS = 2_000;
 
     /** Certificates renew themselves much earlier. */
-    private static final Duration CERTIFICATE = Duration.ofDays(14);
+    public static final Duration CERTIFICATE = Duration.ofDays(14);
 
     /** A follower answers the leader twice a second, also when nothing changes. */
     private static final long MEMBER_SILENT_MS = 3_000;

@@ -53,8 +53,7 @@ public interface RpcAuthority {
                                 DIAGNOSE ->
                                 role == Role.ADMIN;
                         case RENEW_CERTIFICATE -> role != Role.METADATA;
-                        case REGISTER_NODE, HEARTBEAT, CHUNK_REPORT, LOCATE_NODE ->
-                                role == Role.NODE;
+                        case REGISTER_NODE, HEARTBEAT, CHUNK_REPORT -> role == Role.NODE;
                         case AUDIT_READ, AUDIT_VERIFY -> role == Role.ADMIN;
                         case VOLUME_PASSWD, VOLUME_SET, BACKUP_HOLD -> role == Role.ADMIN;
                         case VOLUME_REMOVE -> role == Role.ADMIN || role == Role.PERSON;
@@ -64,7 +63,7 @@ public interface RpcAuthority {
                         case SET_QUOTA, LIST_QUOTAS -> role == Role.ADMIN;
                         case SNAPSHOT, LIST_SNAPSHOTS -> role == Role.ADMIN || role.opensSessions();
                         case QUOTA_NOTICE, SYNC_MOUNT, YIELD -> false;
-                        case FIND_LEADER -> true;
+                        case FIND_LEADER, LOCATE_NODE -> true;
                         case INSPECT_CHUNKS, LIST_CHUNKS -> false;
                         case ADD_MEMBER, RECORD_CERTIFICATES, SET_BACKUP_KEY ->
                                 role == Role.METADATA;

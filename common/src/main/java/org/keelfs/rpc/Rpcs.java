@@ -537,7 +537,7 @@ public final class Rpcs {
     public static final Rpc<PushRequest, PushReply> PUSH =
             add(RpcMethod.PUSH, PushRequest.class, PushReply.class);
 
-    /** Node to metadata server. */
+    /** Any role to metadata server: the address of one storage node, or of all. */
     public static final Rpc<LocateNodeRequest, LocateNodeReply> LOCATE_NODE =
             add(RpcMethod.LOCATE_NODE, LocateNodeRequest.class, LocateNodeReply.class, ROUTINE);
 

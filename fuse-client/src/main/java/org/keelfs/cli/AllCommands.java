@@ -16,6 +16,7 @@ import org.keelfs.cli.cluster.CoordCommand;
 import org.keelfs.cli.cluster.DownCommand;
 import org.keelfs.cli.cluster.NodeRunCommand;
 import org.keelfs.cli.cluster.UpCommand;
+import org.keelfs.cli.doctor.DoctorCommand;
 import org.keelfs.cli.files.AccessCommand;
 import org.keelfs.cli.files.DuCommand;
 import org.keelfs.cli.files.GetCommand;
@@ -87,6 +88,7 @@ import picocli.CommandLine.Command;
             LayoutCommand.class,
             BlockCommand.class,
             StatusCommand.class,
+            DoctorCommand.class,
             DashboardCommand.class,
             DebugCommand.class,
             TopCommand.class,

@@ -20,7 +20,7 @@ final class CommandGroups {
                     new TaskGroup(
                             "Keep and restore old versions", "snapshot versions restore watch"),
                     new TaskGroup("Limit and save space", "du quota pack layout"),
-                    new TaskGroup("Monitor", "status dashboard top waits trace bench debug"),
+                    new TaskGroup("Monitor", "status doctor dashboard top waits trace bench debug"),
                     new TaskGroup("Maintain and repair", "node metadata session heal fsck"),
                     new TaskGroup("Run servers by hand", "coord metadata-server storage-node pki"),
                     new TaskGroup("Get help", "help completion"));
@@ -37,7 +37,7 @@ final class CommandGroups {
             5   refused: wrong password or certificate, no permission
             6   in use: port, mount point, store, name or node
             7   the servers do not answer
-            8   the cluster is not healthy, or fsck or audit verify has a finding
+            8   the cluster is not healthy, or doctor, fsck or audit verify has a finding
           130   stopped by Ctrl-C
         """;
 

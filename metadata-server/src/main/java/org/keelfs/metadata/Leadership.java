@@ -237,7 +237,7 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
 
     @Override
     public FindLeaderReply view() {
-        var view = FindLeaderReply.newBuilder();
+        var view = FindLeaderReply.newBuilder().setServerTimeMs(System.currentTimeMillis());
         GroupMembership.Started started = started();
         if (started != null) {
             RaftMember raft = started.raft();

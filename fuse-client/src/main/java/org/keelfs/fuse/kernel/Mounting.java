@@ -128,12 +128,17 @@ final class Mounting {
         return device;
     }
 
-    private static Device mountAsUser(Path dir, MountOptions options) {
+    /** Throws unless this user may read and write /dev/fuse. */
+    static void requireDeviceAccess() {
         if (!Files.isReadable(Device.PATH) || !Files.isWritable(Device.PATH)) {
             throw new MountException(
                     "%s is not open to this user; as root: chmod 666 %s"
                             .formatted(Device.PATH, Device.PATH));
         }
+    }
+
+    private static Device mountAsUser(Path dir, MountOptions options) {
+        requireDeviceAccess();
         var words = new ArrayList<String>();
         words.add("fsname=" + options.source().replace("\\", "\\\\").replace(",", "\\,"));
         words.add("subtype=keelfs");

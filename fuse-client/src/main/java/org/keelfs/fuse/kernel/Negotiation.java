@@ -79,10 +79,15 @@ record Negotiation(int minor, long flags, int kernelMinor) {
      * @param release result of {@link #kernelRelease}
      */
     boolean mayKeepAbsences(String release) {
+        return mayKeepNames() && isBefore(release, 6, 19);
+    }
+
+    /** Whether a kernel release is older than this version. False if the release is unknown. */
+    static boolean isBefore(String release, int major, int minor) {
         String[] numbers = release.split("[^0-9]+", 3);
-        return mayKeepNames()
-                && numbers.length > 1
-                && Integer.parseInt(numbers[0]) * 1000 + Integer.parseInt(numbers[1]) < 6019;
+        return numbers.length > 1
+                && Integer.parseInt(numbers[0]) * 1000 + Integer.parseInt(numbers[1])
+                        < major * 1000 + minor;
     }
 
     /** Release of the running kernel, as in uname(2). Empty without /proc. */

@@ -49,6 +49,7 @@ import org.keelfs.wire.proto.MetadataProto.RegisterNodeReply;
 import org.keelfs.wire.proto.MetadataProto.RegisterNodeRequest;
 import org.keelfs.wire.proto.RelayProto.LocateNodeReply;
 import org.keelfs.wire.proto.RelayProto.LocateNodeRequest;
+import org.keelfs.wire.proto.RelayProto.LocatedNode;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -343,7 +344,29 @@ public final class NodeService {
                                 drops -> ChunkReportReply.newBuilder().addAllDrops(drops).build()));
     }
 
+    private LocateNodeReply locateAll() {
+        var reply = LocateNodeReply.newBuilder();
+        var maintained = nodes.maintained(clock);
+        for (NodeTable.Node node : nodes.all()) {
+            NodeRow row = node.row();
+            if (!row.gone()) {
+                reply.addNodes(
+                        LocatedNode.newBuilder()
+                                .setName(row.name())
+                                .setHost(row.host())
+                                .setPort(row.port())
+                                .setAlive(nodes.isAlive(row.id(), clock.nanoTime()))
+                                .setMaintenance(maintained.contains(row.id())));
+            }
+        }
+        return reply.build();
+    }
+
     private void locate(RpcRequest rpc, LocateNodeRequest request) {
+        if (request.getAll()) {
+            rpc.reply(locateAll());
+            return;
+        }
         NodeTable.Node node =
                 request.getNode() > 0 ? nodes.node(new NodeId(request.getNode())) : null;
         if (node == null || node.row().gone()) {

@@ -1,0 +1,115 @@
+package org.keelfs.cli.doctor;
+
+import java.io.IOException;
+import java.nio.file.FileStore;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.Map;
+import org.keelfs.config.ConfigFile;
+import org.keelfs.config.Setting;
+import org.keelfs.fuse.kernel.FuseSupport;
+import org.keelfs.fuse.kernel.MountException;
+import org.keelfs.report.ClusterHealth;
+import org.keelfs.report.Units;
+import org.keelfs.security.tls.Role;
+
+/** The checks that need no network: FUSE, the kernel and free space. Stateless. */
+final class HostChecks {
+    /** The settings of a storage node and of a metadata server for their reserves. */
+    public record Reserves(
+            @Setting(doc = "Of a storage node", value = "256M") int reserveMib,
+            @Setting(doc = "Of a metadata server", value = "256M") int storeReserveMib) {}
+
+    /** The space that a server with these settings never uses for new data. */
+    static long reserveBytes(Role role, Map<String, String> settings) {
+        var own = new HashMap<>(settings);
+        own.keySet().removeIf(key -> !key.matches("(store-)?reserve(-mib)?"));
+        var reserves = ConfigFile.conclude(Reserves.class, own, Map.of(), "the reserve");
+        return (long) (role == Role.NODE ? reserves.reserveMib() : reserves.storeReserveMib())
+                << 20;
+    }
+
+    private HostChecks() {}
+
+    static Diagnostic fuse() throws IOException {
+        try {
+            FuseSupport.requireUsable();
+            return Diagnostic.ok("fuse", "this user can open /dev/fuse and may mount");
+        } catch (MountException e) {
+            // These messages have the problem first, and then its remedy.
+            String[] parts = String.valueOf(e.getMessage()).split("[.;] ", 2);
+            return Diagnostic.failed("fuse", parts[0], parts[parts.length - 1]);
+        }
+    }
+
+    /** Goes by the version, because the kernel lists its FUSE features only to a new mount. */
+    static Diagnostic kernel() {
+        if (FuseSupport.kernelRelease().isEmpty()) {
+            return Diagnostic.skipped("kernel", "its version is unknown");
+        }
+        String linux = "Linux " + FuseSupport.kernelRelease();
+        if (FuseSupport.isKernelTooOld()) {
+            return Diagnostic.failed(
+                    "kernel", linux + " is too old for a mount", "Upgrade to Linux 5.4 or later");
+        }
+        return FuseSupport.lacksNameCache()
+                ? Diagnostic.warning(
+                        "kernel",
+                        linux + " cannot cache the names of a mount, so path lookups are slower",
+                        "Upgrade to Linux 6.2 or later")
+                : Diagnostic.ok("kernel", linux);
+    }
+
+    /**
+     * Starts the check of the file system that has this directory.
+     *
+     * @param reserveBytes with no more free space than this, the owner cannot store anything
+     */
+    static TimedProbe<Diagnostic> space(String owner, Path directory, long reserveBytes) {
+        String check = "space " + owner;
+        return new TimedProbe<>(
+                () -> measure(check, directory, reserveBytes),
+                failure ->
+                        Diagnostic.failed(
+                                check,
+                                directory + ": " + failure.getMessage(),
+                                "Check the disk (dmesg), and the permissions of the directory"));
+    }
+
+    private static Diagnostic measure(String check, Path directory, long reserveBytes)
+            throws IOException {
+        if (Files.notExists(directory)) {
+            return Diagnostic.failed(
+                    check, directory + " does not exist", "Mount its disk, or correct the path");
+        }
+        if (!Files.exists(directory) && !Files.isExecutable(existingAncestor(directory))) {
+            return Diagnostic.skipped(check, "this user may not see " + directory);
+        }
+        FileStore disk = Files.getFileStore(directory);
+        long free = disk.getUsableSpace();
+        long total = disk.getTotalSpace();
+        String detail =
+                "%s of %s free in %s".formatted(Units.bytes(free), Units.bytes(total), directory);
+        String remedy = "Free space on this file system, or enlarge it";
+        if (disk.isReadOnly()) {
+            return Diagnostic.failed(
+                    check,
+                    directory + " is on a read-only file system",
+                    "Look for disk errors (dmesg), and mount it read-write");
+        }
+        if (free <= reserveBytes) {
+            return Diagnostic.failed(
+                    check, detail + "; the reserve is " + Units.bytes(reserveBytes), remedy);
+        }
+        return free * 100 < total * ClusterHealth.FREE_MIN
+                ? Diagnostic.warning(check, "only " + detail, remedy)
+                : Diagnostic.ok(check, detail);
+    }
+
+    /** The directory itself, or the one in which it would be created. */
+    static Path existingAncestor(Path directory) {
+        Path parent = directory.getParent();
+        return parent == null || Files.exists(directory) ? directory : existingAncestor(parent);
+    }
+}
