@@ -264,6 +264,11 @@ final class Handshake extends ChannelInboundHandlerAdapter {
         }
     }
 
+    /** Whether the outcome is decided. */
+    boolean isFinished() {
+        return finished;
+    }
+
     private void finish() {
         finished = true;
         if (timeout != null) {

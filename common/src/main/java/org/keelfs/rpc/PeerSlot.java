@@ -245,7 +245,8 @@ final class PeerSlot {
         var _ =
                 connect.addListener(
                         future -> {
-                            if (!future.isSuccess()) {
+                            // A handshake that times out closes the socket, and reports why.
+                            if (!future.isSuccess() && !handshake.isFinished()) {
                                 onFailure(
                                         begun,
                                         RpcStatus.UNREACHABLE,
