@@ -100,6 +100,16 @@ public final class DaemonProcess {
                 });
     }
 
+    /**
+     * Leaves the session and the process group of the parent (setsid(2)), so that signals from its
+     * terminal no longer arrive. This process must not be the leader of a process group.
+     */
+    public static void startSession() {
+        if (call("setsid") < 0) {
+            LOG.warn("setsid failed, so this process stays in the session of its parent");
+        }
+    }
+
     /** From now on, SIGTERM and SIGINT run {@code action}. They no longer end this process. */
     public static void onStop(Runnable action) {
         handle("TERM", action);

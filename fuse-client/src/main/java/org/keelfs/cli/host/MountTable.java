@@ -34,7 +34,10 @@ public final class MountTable {
                 : parent.toRealPath().resolve(named.getFileName());
     }
 
-    /** Type of the file system mounted on exactly this path. With several, the topmost. */
+    /**
+     * Type of the file system mounted on exactly this path. With several, the topmost. The trigger
+     * of an automounter does not count, because it is there to be mounted over.
+     */
     public static Optional<String> typeAt(Path path) throws IOException {
         return typeAt(path, mountinfo(SELF));
     }
@@ -44,7 +47,8 @@ public final class MountTable {
         return mountinfo.stream()
                 .filter(line -> unescape(line.split(" ", 6)[4]).equals(wanted))
                 .map(line -> line.substring(line.indexOf(" - ") + 3).split(" ", 2)[0])
-                .reduce((_, later) -> later);
+                .reduce((_, later) -> later)
+                .filter(type -> !type.equals("autofs"));
     }
 
     public static boolean isMountedBelow(Path dir) throws IOException {

@@ -77,6 +77,13 @@ public final class MountCommand implements Callable<Integer> {
                     "A directory that scripts/up or `keelfs cluster` made. Its client.yaml is the configuration.")
     @Nullable Path dir;
 
+    /**
+     * For mount.keelfs, which cannot use setsid(1): until the volume is mounted, autofs blocks
+     * every process that touches the mount point from outside the automounter's process group.
+     */
+    @Option(names = "--setsid-when-mounted", hidden = true)
+    boolean setsidWhenMounted;
+
     @Override
     public Integer call() throws IOException {
         Path named = withoutLinks(directory);
@@ -101,6 +108,9 @@ public final class MountCommand implements Callable<Integer> {
                         LOG.info(
                                 "Reads prefer this host, then the rack {}",
                                 Printable.of(concluded.rack()));
+                    }
+                    if (setsidWhenMounted) {
+                        DaemonProcess.startSession();
                     }
                     DaemonProcess.ready();
                     if (replacesDeadMount) {

@@ -6,7 +6,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -60,8 +59,8 @@ public final class UmountCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException, InterruptedException {
         Path mountPoint = MountTable.pointAt(directory);
-        Optional<String> type = MountTable.typeAt(mountPoint);
-        if (type.isEmpty() || !type.get().startsWith("fuse")) {
+        MountPoint.Mounted mounted = MountPoint.mountedOn(mountPoint);
+        if (mounted == null || !mounted.type().startsWith("fuse")) {
             throw new CliException(
                     ExitCode.NOT_FOUND, "nothing of Keelfs is mounted at " + directory);
         }
@@ -75,7 +74,6 @@ public final class UmountCommand implements Callable<Integer> {
         }
         Optional<Path> stateDir = MountTable.stateDirOf(process.get());
         if (!force) {
-            MountPoint.Mounted mounted = Objects.requireNonNull(MountPoint.mountedOn(mountPoint));
             String device = mounted.device();
             var holders = new ArrayList<>(MountTable.holdersOf(device));
             unmount(mountPoint, false);
@@ -178,6 +176,9 @@ public final class UmountCommand implements Callable<Integer> {
      * @param dead the process of the mount is gone: programs that use the mount do not matter
      */
     private void unmount(Path mountPoint, boolean dead) throws IOException, InterruptedException {
+        if (MountPoint.isTrigger(mountPoint)) {
+            return; // The mount has expired meanwhile.
+        }
         boolean root = Files.getOwner(Path.of("/proc/self")).getName().equals("root");
         List<String> command =
                 new ArrayList<>(

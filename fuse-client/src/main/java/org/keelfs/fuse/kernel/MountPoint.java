@@ -229,8 +229,28 @@ public final class MountPoint {
         }
     }
 
-    /** The topmost mount on exactly this directory, or null. Does not touch the mount. */
+    /**
+     * The topmost mount on exactly this directory, or null if there is none or if it is the trigger
+     * of an automounter. Does not touch the mount.
+     */
     public static @Nullable Mounted mountedOn(Path dir) {
+        Mounted top = topmostOn(dir);
+        return isTrigger(top) ? null : top;
+    }
+
+    /**
+     * Whether the topmost mount on this directory is the trigger of an automounter. A trigger is
+     * there to be mounted over, and must never be unmounted: the automounter would not restore it.
+     */
+    public static boolean isTrigger(Path dir) {
+        return isTrigger(topmostOn(dir));
+    }
+
+    private static boolean isTrigger(@Nullable Mounted mounted) {
+        return mounted != null && mounted.type.equals("autofs");
+    }
+
+    private static @Nullable Mounted topmostOn(Path dir) {
         Mounted found = null;
         try {
             for (String line : Files.readAllLines(MOUNTS, StandardCharsets.ISO_8859_1)) {

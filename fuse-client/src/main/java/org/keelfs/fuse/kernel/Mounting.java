@@ -178,6 +178,9 @@ final class Mounting {
     }
 
     private static void unmountAsRoot(Path dir, boolean lazily) {
+        if (MountPoint.isTrigger(dir)) {
+            return; // The mount has expired meanwhile.
+        }
         if (Libc.CALLS.umount2(dir.toString(), lazily ? Libc.MNT_DETACH : 0) == 0) {
             return;
         }

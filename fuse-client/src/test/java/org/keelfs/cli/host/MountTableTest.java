@@ -21,6 +21,16 @@ final class MountTableTest {
     }
 
     @Test
+    void theTriggerOfAnAutomounterIsNoMount() {
+        String trigger = "50 22 0:40 / /mnt rw - autofs systemd-1 rw,direct";
+        String volume = "51 50 0:41 / /mnt rw - fuse.keelfs keelfs:main rw";
+        Path point = Path.of("/mnt");
+        assertEquals(Optional.empty(), MountTable.typeAt(point, List.of(trigger)));
+        assertEquals(
+                Optional.of("fuse.keelfs"), MountTable.typeAt(point, List.of(trigger, volume)));
+    }
+
+    @Test
     void pathsInsideAMountAreNoMounts() {
         assertEquals(Optional.empty(), MountTable.typeAt(Path.of("/mnt/x"), TABLE));
     }
