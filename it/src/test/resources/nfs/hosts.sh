@@ -5,12 +5,13 @@
 ADDRESS=10.99.0.1
 PATH=$PATH:/usr/sbin:/sbin
 
-# Boots the client in user-mode-linux. Its root is that of this host, read-only.
+# boot_client [SCRIPT]: boots the client in user-mode-linux. Its root is that of this host, read-only.
+# SCRIPT runs last in process 1, and must not return. The client has CLIENT_MEMORY, or 512M.
 boot_client() {
     gcc -O1 -shared -fPIC -Wl,-z,now -o xstate.so "$(dirname "${BASH_SOURCE[0]}")/../block/whole-xstate.c"
-    { echo '#!/bin/bash' && declare -f client_init && echo client_init; } >init
+    { echo '#!/bin/bash' && declare -f client_init && echo client_init && echo "${1:-wait}"; } >init
     chmod +x init
-    unshare --net --pid --fork --kill-child bash -ec "$(declare -f network_init); network_init" >client.log 2>&1 </dev/null &
+    unshare --net --pid --fork --kill-child bash -ec "$(declare -f network_init); network_init ${CLIENT_MEMORY:-512M}" >client.log 2>&1 </dev/null &
     network=$!
     await 'client true 2>/dev/null'
 }
@@ -21,7 +22,7 @@ network_init() {
     ip link set bridge0 up
     ip tuntap add tap0 mode tap
     ip link set tap0 master bridge0 up
-    LD_PRELOAD=$PWD/xstate.so setsid -w linux.uml mem=512M root=/dev/root rootfstype=hostfs ro quiet eth0=tuntap,tap0 \
+    LD_PRELOAD=$PWD/xstate.so setsid -w linux.uml "mem=$1" root=/dev/root rootfstype=hostfs ro quiet eth0=tuntap,tap0 \
         "init=$PWD/init" "uml_dir=$PWD" con=null con0=null,fd:1 ssl=null | cat
 }
 
@@ -40,7 +41,7 @@ client_init() {
     ip link set eth0 up
     rpcbind
     rpc.statd --no-notify
-    exec socat -t 600 TCP-LISTEN:7000,fork EXEC:bash,stderr
+    setsid socat -t 600 TCP-LISTEN:7000,fork EXEC:bash,stderr &
 }
 
 # client SCRIPT: runs on the client, prints the output, and fails if the script fails.
