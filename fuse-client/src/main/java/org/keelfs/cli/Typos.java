@@ -2,6 +2,7 @@ package org.keelfs.cli;
 
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
 import picocli.CommandLine;
@@ -16,6 +17,10 @@ final class Typos {
     /** With more edits than these, a suggestion is rarely what the user has meant. */
     private static final int EDITS_MAX = 2;
 
+    /** Words that users know from other programs, with the commands that they may mean here. */
+    private static final Map<String, String> SYNONYMS =
+            Map.of("ls", "list", "rm", "remove", "delete", "remove", "remove", "delete");
+
     private Typos() {}
 
     /** Returns the message for an unknown command or option, or nothing for any other mistake. */
@@ -26,10 +31,21 @@ final class Typos {
                 failure instanceof UnmatchedArgumentException e
                         ? e.getUnmatched()
                         : command.getUnmatchedArguments();
+        boolean isGroup =
+                !command.getSubcommands().isEmpty()
+                        && command.getCommandSpec().positionalParameters().isEmpty();
         if (unknown.isEmpty()) {
-            return Optional.empty();
+            return isGroup && String.valueOf(failure.getMessage()).contains("subcommand")
+                    ? Optional.of("add one of " + String.join(", ", commands(command)))
+                    : Optional.empty();
         }
         String word = unknown.getFirst();
+        if (isGroup && word.matches("--(dir|config)(=.*)?")) {
+            return Optional.of(word.split("=", 2)[0] + " belongs after the command");
+        }
+        if (command.getParent() == null && word.equals("version")) {
+            return Optional.of("unknown command 'version'; did you mean '--version'?");
+        }
         if (word.startsWith("-")) {
             Stream<String> options =
                     command.getCommandSpec().options().stream()
@@ -37,22 +53,27 @@ final class Typos {
                             .flatMap(option -> Stream.of(option.names()));
             return Optional.of(message("option", word.split("=", 2)[0], options));
         }
-        if (command.getSubcommands().isEmpty()
-                || !command.getCommandSpec().positionalParameters().isEmpty()) {
-            return Optional.empty();
-        }
-        Stream<String> commands =
-                command.getSubcommands().values().stream()
-                        .filter(each -> !each.getCommandSpec().usageMessage().hidden())
-                        .map(CommandLine::getCommandName);
-        return Optional.of(message("command", word, commands));
+        return isGroup
+                ? Optional.of(message("command", word, commands(command).stream()))
+                : Optional.empty();
+    }
+
+    private static List<String> commands(CommandLine group) {
+        return group.getSubcommands().values().stream()
+                .filter(each -> !each.getCommandSpec().usageMessage().hidden())
+                .map(CommandLine::getCommandName)
+                .distinct()
+                .toList();
     }
 
     private static String message(String kind, String word, Stream<String> names) {
         // Two edits would turn a short word into almost any other.
         int allowed = Math.min(EDITS_MAX, word.length() / 3);
         return "unknown %s '%s'".formatted(kind, word)
-                + names.filter(name -> edits(word, name) <= allowed)
+                + names.filter(
+                                name ->
+                                        edits(word, name) <= allowed
+                                                || name.equals(SYNONYMS.get(word)))
                         .min(Comparator.comparingInt(name -> edits(word, name)))
                         .map(name -> "; did you mean '" + name + "'?")
                         .orElse("");

@@ -315,6 +315,8 @@ final class KeelfsTest {
         unmount /mnt | keelfs: unknown command 'unmount'; did you mean 'umount'?
         volume craete a | keelfs volume: unknown command 'craete'; did you mean 'create'?
         help volume lsit | keelfs volume: unknown command 'lsit'; did you mean 'list'?
+        volume ls | keelfs volume: unknown command 'ls'; did you mean 'list'?
+        --dir run status | keelfs: --dir belongs after the command
         status --jsno | keelfs status: unknown option '--jsno'; did you mean '--json'?
         storage-node --confg=x | keelfs storage-node: unknown option '--confg'; did you mean '--config'?
         frobnicate | keelfs: unknown command 'frobnicate'
