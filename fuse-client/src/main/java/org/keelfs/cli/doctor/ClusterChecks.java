@@ -216,6 +216,7 @@ final class ClusterChecks implements AutoCloseable {
         var all = new ArrayList<Diagnostic>();
         answers.forEach(each -> all.add(reached("join port", each.address(), each.failure())));
         all.add(clock(best(answers)));
+        all.add(Diagnostic.skipped("token", "only its use shows whether it is spent or expired"));
         return all;
     }
 
@@ -278,7 +279,11 @@ final class ClusterChecks implements AutoCloseable {
                                     "the leader has not listed them: " + reason(e),
                                     "Repeat this command, or see the log of the leader"));
         }
-        var started = nodes.stream().map(this::probe).toList();
+        var started =
+                nodes.stream()
+                        .sorted(Comparator.comparing(LocatedNode::getName))
+                        .map(this::probe)
+                        .toList();
         var all = new ArrayList<Diagnostic>();
         for (TimedProbe<Diagnostic> probe : started) {
             all.add(probe.await());

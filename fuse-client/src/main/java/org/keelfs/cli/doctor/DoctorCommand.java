@@ -42,7 +42,7 @@ public final class DoctorCommand implements Callable<Integer> {
             paramLabel = "TOKEN",
             arity = "0..1",
             description =
-                    "Before this host joins or you log in: check the servers of this token. It is not used up.")
+                    "A token for joining or logging in. The servers that it names are checked, and it is not used up.")
     @Nullable String token;
 
     @Option(
@@ -70,7 +70,8 @@ public final class DoctorCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         JoinToken invitation = token == null ? null : decode(token);
-        if (dir != null && !Files.isDirectory(dir)) {
+        // Joining creates the directory.
+        if (dir != null && !Files.isDirectory(dir) && (token == null || Files.exists(dir))) {
             throw new CliException(ExitCode.USAGE, dir + " is not a directory");
         }
         InstallPaths paths = InstallPaths.of(dir);
@@ -86,15 +87,11 @@ public final class DoctorCommand implements Callable<Integer> {
             readLogin(login);
         }
         if (roles.containsValue(Role.CLIENT) || fresh) {
-            spaces.add(HostChecks.space("state", HostChecks.existingAncestor(paths.data()), 0));
+            spaces.add(HostChecks.space("client", HostChecks.existingAncestor(paths.data()), 0));
         }
         roles.forEach((name, role) -> read(name, role, paths.config(name)));
         for (Path disk : disks) {
-            spaces.add(
-                    HostChecks.space(
-                            "new node",
-                            disk.toAbsolutePath(),
-                            HostChecks.reserveBytes(Role.NODE, Map.of())));
+            spaces.add(HostChecks.newDisk(disk.toAbsolutePath()));
         }
         for (TimedProbe<Diagnostic> space : spaces) {
             found.add(space.await());
@@ -108,7 +105,8 @@ public final class DoctorCommand implements Callable<Integer> {
             found.add(
                     Diagnostic.skipped(
                             "cluster",
-                            "this host has not joined one; give a token to check its servers and the clock"));
+                            paths.conf()
+                                    + " has no configuration; before joining, give the token to check the servers and the clock"));
         }
         print();
         return count(Result.FAILED) == 0 ? ExitCode.OK : ExitCode.UNHEALTHY;

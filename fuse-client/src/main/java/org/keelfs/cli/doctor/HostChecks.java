@@ -6,6 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.concurrent.Callable;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.config.Setting;
 import org.keelfs.fuse.kernel.FuseSupport;
@@ -68,13 +69,37 @@ final class HostChecks {
      */
     static TimedProbe<Diagnostic> space(String owner, Path directory, long reserveBytes) {
         String check = "space " + owner;
+        return probe(check, directory, () -> measure(check, directory, reserveBytes));
+    }
+
+    private static TimedProbe<Diagnostic> probe(
+            String check, Path directory, Callable<Diagnostic> work) {
         return new TimedProbe<>(
-                () -> measure(check, directory, reserveBytes),
+                work,
                 failure ->
                         Diagnostic.failed(
                                 check,
                                 directory + ": " + failure.getMessage(),
                                 "Check the disk (dmesg), and the permissions of the directory"));
+    }
+
+    /** Starts the check of a directory that {@code keelfs cluster join --node} is to get. */
+    static TimedProbe<Diagnostic> newDisk(Path directory) {
+        String check = "space new node";
+        return probe(
+                check,
+                directory,
+                () -> {
+                    Diagnostic space = measure(check, directory, reserveBytes(Role.NODE, Map.of()));
+                    if (space.result() == Diagnostic.Result.FAILED
+                            || (Files.isDirectory(directory) && Files.isWritable(directory))) {
+                        return space;
+                    }
+                    return Diagnostic.failed(
+                            check,
+                            directory + " is not a directory that this user can write",
+                            "Name the mount point of the disk, and run this command as root");
+                });
     }
 
     private static Diagnostic measure(String check, Path directory, long reserveBytes)

@@ -110,7 +110,14 @@ final class DoctorTest {
         Path host = host();
         String token = token(cluster.admin("cluster", "invite", "--client"));
         assertLines(0, doctor(host), "ok fuse", "skipped cluster");
-        assertLines(0, on(host, "keelfs doctor --dir . " + token), "ok join port", "ok clock");
+        assertLines(
+                0,
+                on(host, "keelfs doctor --dir new " + token),
+                "ok join port",
+                "ok clock",
+                "skipped token");
+        assertLines(
+                8, on(host, "keelfs doctor --dir . --node /etc/passwd"), "failed space new node");
         on(host, "keelfs cluster join --dir . --client " + token).orThrow();
 
         // Any other command would write the list of the metadata servers again.
