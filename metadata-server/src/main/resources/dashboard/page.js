@@ -112,7 +112,7 @@ function showFigures(view) {
     : `Keelfs stores ${bytes(storedBytes)}, counting all replicas`;
   $('other').hidden = storedBytes === null;
   $('other').textContent = `Other data and overhead take ${bytes(Math.max(0, usedBytes - storedBytes))}`;
-  $('full').textContent = view.daysLeft === null ? 'Use does not grow, or is not known yet' : `Full in about ${days(view.daysLeft)}`;
+  $('full').textContent = view.daysLeft === null ? 'No forecast: usage is not growing, or the history is too short' : `Full in about ${days(view.daysLeft)}`;
   const { packs, inodes, chunks, leases, deletedChunksWaiting } = view.cluster;
   $('counts').textContent = [plural(inodes, 'inode'), plural(chunks, 'chunk'), plural(leases, 'lease'),
     ...(deletedChunksWaiting ? [`${plural(deletedChunksWaiting, 'deleted chunk')} waiting`] : [])].join(', ');

@@ -66,6 +66,11 @@ public final class ClusterCommand {
         /** A node with a longer name could not register (metadata.proto). */
         private static final int RACK_BYTES_MAX = 255;
 
+        /** What a suggested command needs at its end to find the same directory. */
+        String dirArgument() {
+            return dir == null ? "" : " --dir " + dir;
+        }
+
         ConfigFiles files() {
             return new ConfigFiles(InstallPaths.of(dir));
         }

@@ -148,7 +148,7 @@ final class ClusterCreate implements Callable<Integer> {
     private void suggestSnapshots() {
         System.err.printf(
                 "snapshots are the only undo for rm; to keep one per hour for a day and one per day for a month:%n  keelfs snapshot schedule --keep 1h:24,1d:30%s%n",
-                options.dir == null ? "" : " --dir " + options.dir);
+                options.dirArgument());
     }
 
     private void explainReplicas(AdminConnection server) throws InterruptedException {
@@ -167,8 +167,8 @@ final class ClusterCreate implements Callable<Integer> {
         if (present > 1
                 && present > Math.max(options.disks.size(), server.status().getNodesCount())) {
             System.err.printf(
-                    "main takes data when %d storage nodes have joined; to begin with one: keelfs volume set main --replicas 1%n",
-                    present);
+                    "main takes data when %d storage nodes have joined; to use it with a single node: keelfs volume set main --replicas 1%s%n",
+                    present, options.dirArgument());
         }
     }
 

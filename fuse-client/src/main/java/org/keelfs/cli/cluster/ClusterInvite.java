@@ -130,8 +130,8 @@ final class ClusterInvite implements Callable<Integer> {
             throws IOException, InterruptedException {
         if (count > 0) {
             System.err.printf(
-                    "On each host that %s, run one of these within %d minutes, with %s:%n",
-                    clients ? "mounts" : "stores",
+                    "On each %s host, run one of these within %d minutes, with %s:%n",
+                    clients ? "client" : "storage",
                     MINUTES,
                     clients ? "--client" : "--node DIR for each disk");
         }

@@ -234,15 +234,17 @@ final class ClusterJoin implements Callable<Integer> {
         printJoined(authority, reply, newClient);
     }
 
-    private static void printJoined(X509Certificate authority, JoinReply reply, boolean newClient) {
+    private void printJoined(X509Certificate authority, JoinReply reply, boolean newClient) {
         String cluster = CertificateAuthority.clusterOf(authority);
         System.err.println(("this host has joined the cluster " + cluster).strip());
         if (newClient) {
             String command =
-                    Files.exists(Path.of("/sbin/mount.keelfs"))
+                    options.dir == null && Files.exists(Path.of("/sbin/mount.keelfs"))
                             ? "mount -t keelfs"
                             : "keelfs mount";
-            System.err.printf("to mount the volume: %s %s DIRECTORY%n", command, reply.getVolume());
+            System.err.printf(
+                    "to mount the volume: %s %s DIRECTORY%s%n",
+                    command, reply.getVolume(), options.dirArgument());
         }
     }
 

@@ -25,7 +25,8 @@ public final class AdminOptions {
     @Option(
             names = "--config",
             paramLabel = "FILE",
-            description = "Where the cluster is; default: admin.yaml of that directory.")
+            description =
+                    "Configuration of an administrator; default: admin.yaml, which --dir locates.")
     @Nullable Path config;
 
     /** Whether the command line names an administrator's settings. */

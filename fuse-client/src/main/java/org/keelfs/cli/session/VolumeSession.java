@@ -64,7 +64,7 @@ public final class VolumeSession implements AutoCloseable {
                 names = "--config",
                 paramLabel = "FILE",
                 description =
-                        "Configuration of a mount; default: your login, else client.yaml of that directory.")
+                        "Configuration of a mount; default: your login, else client.yaml, which --dir locates.")
         @Nullable Path config;
 
         @Option(

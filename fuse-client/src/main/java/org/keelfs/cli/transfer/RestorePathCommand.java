@@ -55,7 +55,8 @@ import picocli.CommandLine.Parameters;
         footer = "%nExample: keelfs restore /mnt/keelfs/report.odt --from monday",
         description = {
             "Brings back a file or a tree from a snapshot. No byte is copied.",
-            "With the role root it first takes a snapshot if the target exists, overwrites files, and without --to removes what is newer. Other users remove nothing."
+            "With the role root, it overwrites files, and without --to it also removes files that are newer than the snapshot.",
+            "If the target exists, it takes a snapshot first, so that you can undo this. Other users remove nothing."
         })
 public final class RestorePathCommand implements Callable<Integer> {
     /** Each clone waits for the nodes and for the server's log. Many at once share the syncs. */
