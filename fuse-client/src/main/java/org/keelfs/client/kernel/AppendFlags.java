@@ -35,7 +35,7 @@ public final class AppendFlags {
         boolean appends = (flags & OpenFlags.APPEND) != 0;
         boolean isPlain =
                 appends
-                        ? isAtEnd || offset == kernelEnd
+                        ? isAtEnd || (offset == kernelEnd && !kernelHasSize)
                         : kernelHasSize || (!usesAppendFlag && isInspected.getAsBoolean());
         // The submitter of asynchronous direct I/O does not wait in the call.
         if (isPlain || call.pid() == 0 || (flags & OpenFlags.DIRECT) != 0) {

@@ -134,9 +134,14 @@ final class ProgramsAcrossMountsTest {
                         raise
                     os.pwrite(files[0], b"ab", 0)
                 os.write(appender, b"!")
+                os.write(os.open(sys.argv[1], os.O_WRONLY | os.O_APPEND), b"??")
+                try:
+                    os.pwritev(appender, [b"c"], 11, 0x20)
+                except OSError:
+                    os.pwrite(files[0], b"c", 11)
                 print(open(sys.argv[2]).read())
                 END
                 """;
-        assertEquals("ab23456789!\n", shell(script));
+        assertEquals("ab23456789!c?\n", shell(script));
     }
 }
