@@ -27,7 +27,12 @@ import picocli.CommandLine.Parameters;
         description =
                 "Exports mounts to hosts without Keelfs, over NFS 3 and 4. Needs Debian's packages"
                         + " nfs-ganesha and nfs-ganesha-vfs.",
-        subcommands = {NfsCommand.Export.class, NfsCommand.ListAll.class, NfsCommand.Remove.class})
+        subcommands = {
+            NfsCommand.Export.class,
+            NfsCommand.ListAll.class,
+            NfsCommand.Remove.class,
+            NfsCommand.Check.class
+        })
 public final class NfsCommand {
 
     @Command(
@@ -104,7 +109,7 @@ public final class NfsCommand {
             return ExitCode.OK;
         }
 
-        private static void requireAclSupport(Path mount) {
+        static void requireAclSupport(Path mount) {
             try {
                 var _ = MountQuestions.ask(mount, NfsExportedFileSystem.CAN_EXPORT);
             } catch (FsException e) {
@@ -188,6 +193,19 @@ public final class NfsCommand {
                 return ExitCode.OK;
             }
             NfsServer.load().exports().forEach(export -> System.out.println(export.line()));
+            return ExitCode.OK;
+        }
+    }
+
+    /** Runs before each start of the NFS server, because a mount may have been replaced. */
+    @Command(
+            name = "check",
+            hidden = true,
+            description = "Fails if an exported mount cannot enforce ACLs for NFS clients.")
+    static final class Check implements Callable<Integer> {
+        @Override
+        public Integer call() throws IOException {
+            NfsServer.load().exports().forEach(export -> Export.requireAclSupport(export.mount()));
             return ExitCode.OK;
         }
     }

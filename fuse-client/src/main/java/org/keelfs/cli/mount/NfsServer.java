@@ -15,6 +15,7 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.AtomicFile;
 import org.keelfs.base.Poll;
+import org.keelfs.cli.host.Launcher;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.host.SystemdServices;
 import org.keelfs.cli.output.CliException;
@@ -92,6 +93,7 @@ record NfsServer(List<NfsExport> exports, @Nullable Path recoveryDir) {
                 fi
             done <<'END'
             %sEND
+            '%s' nfs check || exit
             exec "$@"
             """;
 
@@ -116,7 +118,10 @@ record NfsServer(List<NfsExport> exports, @Nullable Path recoveryDir) {
         Files.createDirectories(EXPORTS.getParent());
         write(EXPORTS, NfsExport.encode(exports));
         write(CONFIGURATION, head + NfsExport.configuration(exports));
-        write(WRAPPER, WITH_UUIDS.formatted(NfsExport.uuids(exports)));
+        write(
+                WRAPPER,
+                WITH_UUIDS.formatted(
+                        NfsExport.uuids(exports), Launcher.SCRIPT.replace("'", "'\\''")));
         if (recoveryDir == null) {
             Files.deleteIfExists(RECOVERY);
         } else {
