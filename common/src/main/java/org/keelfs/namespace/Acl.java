@@ -245,6 +245,11 @@ public final class Acl {
         return mode & (~077 | group << 3 | others);
     }
 
+    /** The bits of the mask that only named entries can use, in the group's place of a mode. */
+    public int maskBeyondOwningGroup() {
+        return modeBits() & 070 & ~(permissionsOf(GROUP_OBJ) << 3);
+    }
+
     /** Whether each entry has all rights of the mask. */
     public boolean allowsEverybody(int mask) {
         return entries.stream().allMatch(e -> (e.permissions & mask) == mask);

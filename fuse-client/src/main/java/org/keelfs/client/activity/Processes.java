@@ -3,6 +3,7 @@ package org.keelfs.client.activity;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
@@ -47,9 +48,22 @@ public final class Processes {
         }
     }
 
-    /** Whether a thread belongs to this server. False for a thread that this process cannot see. */
-    public static boolean isOf(FileServer server, int thread) {
-        return FileServer.named(program(ofThread(thread))) == server;
+    /**
+     * Whether a thread belongs to this server, or reading /proc fails, for example for lack of
+     * descriptors. False for a thread that this process cannot see.
+     */
+    public static boolean mayBeOf(FileServer server, int thread) {
+        try {
+            String process = status(thread).getOrDefault("Tgid", "");
+            String program =
+                    Files.readString(
+                            Path.of("/proc", process, "comm"), StandardCharsets.ISO_8859_1);
+            return FileServer.named(program.strip()) == server;
+        } catch (NoSuchFileException _) {
+            return false;
+        } catch (IOException _) {
+            return true;
+        }
     }
 
     /** Whether this is the real user ID of a thread. False when the thread has ended. */

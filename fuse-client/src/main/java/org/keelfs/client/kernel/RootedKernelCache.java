@@ -60,6 +60,12 @@ public record RootedKernelCache(KernelCache kernel, UnaryOperator<InodeId> nodei
     }
 
     @Override
+    public boolean refreshAttributes(InodeId inode) {
+        LockOrder.beforeWait(WaitRank.OTHER_MOUNT);
+        return kernel.refreshAttributes(out(inode));
+    }
+
+    @Override
     public boolean mapsDirectHandles() {
         return kernel.mapsDirectHandles();
     }

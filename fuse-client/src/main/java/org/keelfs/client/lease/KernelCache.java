@@ -70,6 +70,14 @@ public interface KernelCache {
         return false;
     }
 
+    /**
+     * Like {@link #refreshAttributes(int)}, for any inode that the kernel knows. Works only in a
+     * mount that runs as root.
+     */
+    default boolean refreshAttributes(InodeId inode) {
+        return false;
+    }
+
     /** Whether programs can map a handle that goes past the cache, with MAP_SHARED (Linux 6.6). */
     default boolean mapsDirectHandles() {
         return false;

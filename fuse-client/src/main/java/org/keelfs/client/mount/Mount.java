@@ -156,9 +156,9 @@ public final class Mount {
         }
         return new NfsExportedFileSystem(
                 new SambaSharedFileSystem(
-                        files, thread -> Processes.isOf(FileServer.SAMBA, thread)),
+                        files, thread -> Processes.mayBeOf(FileServer.SAMBA, thread)),
                 mount.cache(),
-                thread -> Processes.isOf(FileServer.NFS_GANESHA, thread),
+                thread -> Processes.mayBeOf(FileServer.NFS_GANESHA, thread),
                 vfs::invalidateAllAttributes);
     }
 

@@ -1,10 +1,14 @@
 package org.keelfs.client.rights;
 
+import java.util.Collections;
+import java.util.Map;
 import java.util.function.IntPredicate;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.BoundedMap;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.AttributeChange;
 import org.keelfs.client.api.AttributesAnswer;
 import org.keelfs.client.api.Call;
@@ -35,6 +39,10 @@ import org.keelfs.namespace.Acl;
  *   <li>The kernel never stores a narrowed mode. It passes such a reply to the caller, but discards
  *       it because an invalidation has crossed it.
  * </ul>
+ *
+ * <p>That invalidation also discards the replies to local programs that are under way, and the
+ * kernel would keep an old size or mode for as long as NFS clients keep asking. So when a file has
+ * changed, the kernel's copy is corrected before the next narrowed reply.
  */
 public final class NfsExportedFileSystem extends ForwardingFileSystem {
     /** An empty extended attribute that exists if the mount can recognize the asking process. */
@@ -43,6 +51,13 @@ public final class NfsExportedFileSystem extends ForwardingFileSystem {
     private static final Name CAN_EXPORT_NAME = Name.of(CAN_EXPORT);
     private static final int GROUP_BITS = 0070;
     private static final int OTHER_BITS = 0007;
+
+    /** Forgetting a file only costs one more refresh. */
+    private static final int REFRESHED_FILES_MAX = 10_000;
+
+    /** For each file with a narrowed mode, the attributes that the kernel is known to have. */
+    private final Map<InodeId, Attributes> refreshed =
+            Collections.synchronizedMap(BoundedMap.lru(REFRESHED_FILES_MAX));
 
     private final KernelCache kernel;
     private final IntPredicate isNfsServer;
@@ -103,8 +118,24 @@ public final class NfsExportedFileSystem extends ForwardingFileSystem {
         if (!mayBeShownToServer || !isFromNfsServer(call)) {
             return new AttributesAnswer(real, 0);
         }
+        if (!isSameForKernel(refreshed.get(inode), real)) {
+            call.beforeWait(WaitRank.OTHER_MOUNT);
+            if (kernel.refreshAttributes(inode)) {
+                refreshed.put(inode, real);
+            }
+        }
         boolean _ = kernel.invalidateAttributes(inode);
         return new AttributesAnswer(real.withRights(narrowed, real.uid(), real.gid()), 0);
+    }
+
+    /** The times of a directory do not count, so that a busy one is not refreshed all the time. */
+    private static boolean isSameForKernel(@Nullable Attributes known, Attributes now) {
+        return known != null
+                && known.mode() == now.mode()
+                && known.uid() == now.uid()
+                && known.gid() == now.gid()
+                && (!now.isRegular()
+                        || (known.size() == now.size() && known.ctimeNs() == now.ctimeNs()));
     }
 
     private static boolean mayNeedNarrowing(Attributes file) {
@@ -136,22 +167,30 @@ public final class NfsExportedFileSystem extends ForwardingFileSystem {
     public AttributesAnswer setAttributes(Call call, InodeId inode, AttributeChange change) {
         if (isExported && change.mode() instanceof Integer wanted && isFromNfsServer(call)) {
             Attributes real = inner.getAttributes(call, inode, false).attributes();
-            int mode = withHiddenBits(wanted, narrowedMode(call, inode, real), real.mode());
-            return inner.setAttributes(call, inode, change.withMode(mode));
+            Acl acl = accessAcl(call, inode);
+            if (acl != null) {
+                int mode = modeToStore(wanted, real, acl);
+                return inner.setAttributes(call, inode, change.withMode(mode));
+            }
         }
         return inner.setAttributes(call, inode, change);
     }
 
     /**
-     * Returns the mode to store for a client's chmod(2). A command such as {@code chmod u+x} writes
-     * the narrowed bits back, which would shrink the ACL's mask. So the group and the others each
-     * keep their hidden bits, unless the client removes one of their visible bits.
+     * Returns the mode to store for a client's chmod(2) of a file with an ACL. A command such as
+     * {@code chmod u+x} writes the narrowed bits back, and must not shrink the ACL. But {@code
+     * chmod 700} can send the same mode, and must not leave access open that the client cannot see.
+     *
+     * @throws FsException EPERM if the mode could have either meaning
      */
-    private static int withHiddenBits(int wanted, int shown, int real) {
-        int mode = wanted;
+    private static int modeToStore(int wanted, Attributes real, Acl acl) {
+        int shown = acl.narrow(real.mode(), real.uid(), real.gid());
+        boolean removesNothing = (shown & ~wanted) == 0 && (wanted & GROUP_BITS) != 0;
+        int mode = removesNothing ? wanted | acl.maskBeyondOwningGroup() : wanted;
         for (int bits : new int[] {GROUP_BITS, OTHER_BITS}) {
-            if ((shown & ~wanted & bits) == 0) {
-                mode |= real & bits;
+            if ((real.mode() & ~mode & bits) != 0 && (shown & ~wanted & bits) == 0) {
+                throw new FsException(
+                        Errno.EPERM, "the new mode would remove permissions that NFS hides");
             }
         }
         return mode;

@@ -1,6 +1,7 @@
 package org.keelfs.fuse.kernel;
 
 import java.nio.ByteBuffer;
+import java.nio.file.Path;
 import java.util.OptionalInt;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.client.api.SystemCall;
@@ -36,6 +37,11 @@ final class AttributeRefresh {
     private static final int STX_MODE_AT = 28;
     private static final int STX_SIZE_AT = 40;
 
+    // The file handle of fuse_encode_fh in fs/fuse/inode.c: a node ID and a generation.
+    private static final int FILEID_INO64_GEN = 0x81;
+    private static final int HANDLE_BYTES = 12;
+    private static final int HANDLE_HEADER_BYTES = 8;
+
     private record StatxFields(int uid, int gid, short mode, long size) {}
 
     private AttributeRefresh() {}
@@ -52,9 +58,40 @@ final class AttributeRefresh {
         if (descriptor.isEmpty()) {
             return false;
         }
-        String path = "/proc/" + thread + "/fd/" + descriptor.getAsInt();
+        return refresh("/proc/" + thread + "/fd/" + descriptor.getAsInt(), !call.isSeek(), buffer);
+    }
+
+    /**
+     * Corrects the attributes of an inode, which is opened by its file handle. That requires
+     * CAP_DAC_READ_SEARCH. Blocks until this mount has replied.
+     *
+     * @return false if the inode cannot be opened, or the kernel has discarded every reply
+     */
+    static boolean run(Path mountPoint, long nodeid, NativeBuffer buffer) {
+        int mount = Libc.CALLS.open(mountPoint.toString(), O_RDONLY | Libc.O_CLOEXEC);
+        if (mount < 0) {
+            return false;
+        }
+        buffer.bytes()
+                .putInt(0, HANDLE_BYTES)
+                .putInt(4, FILEID_INO64_GEN)
+                .putInt(8, (int) (nodeid >>> Integer.SIZE))
+                .putInt(12, (int) nodeid)
+                .putInt(16, 0);
+        long handle = buffer.address(0, HANDLE_HEADER_BYTES + HANDLE_BYTES);
+        int file = Libc.CALLS.open_by_handle_at(mount, handle, O_PATH | Libc.O_CLOEXEC);
+        int _ = Libc.CALLS.close(mount);
+        if (file < 0) {
+            return false;
+        }
+        boolean isCorrect = refresh("/proc/self/fd/" + file, false, buffer);
+        int _ = Libc.CALLS.close(file);
+        return isCorrect;
+    }
+
+    private static boolean refresh(String path, boolean maySeek, NativeBuffer buffer) {
         for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-            if (attempt == ATTEMPTS_BESIDE_WRITERS && !call.isSeek()) {
+            if (attempt == ATTEMPTS_BESIDE_WRITERS && maySeek) {
                 seekToEnd(path, buffer);
             }
             // The first call shows the reply, even if the kernel has discarded it.

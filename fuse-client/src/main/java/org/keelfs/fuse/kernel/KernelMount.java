@@ -93,7 +93,7 @@ public final class KernelMount extends MountLife {
         try {
 
             Negotiation negotiation = negotiate(device, allowed);
-            notifier.connect(device, negotiation);
+            notifier.connect(device, negotiation, dir());
             LOG.info(
                     "mounted on {}: FUSE 7.{} (kernel 7.{}), flags {}, {}",
                     dir(),

@@ -26,6 +26,8 @@ final class Libc {
     public interface Calls {
         int open(String path, int flags);
 
+        int open_by_handle_at(int mount, long handle, int flags);
+
         int close(int fd);
 
         long read(int fd, long address, long bytes);

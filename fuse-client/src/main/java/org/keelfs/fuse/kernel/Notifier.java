@@ -1,6 +1,7 @@
 package org.keelfs.fuse.kernel;
 
 import java.nio.ByteBuffer;
+import java.nio.file.Path;
 import java.util.Collection;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -73,6 +74,7 @@ final class Notifier implements KernelCache {
             ThreadLocal.withInitial(() -> new NativeBuffer(NativeBuffer.PAGE));
     private final NativeBuffer attributesBuffer = new NativeBuffer(NativeBuffer.PAGE);
     private volatile @Nullable Device device;
+    private volatile @Nullable Path mountPoint;
     private volatile boolean mapsDirectHandles;
     private volatile boolean canPrune;
 
@@ -87,8 +89,9 @@ final class Notifier implements KernelCache {
         this.requests = requests;
     }
 
-    /** Sets the connection to the kernel. */
-    void connect(Device to, Negotiation negotiation) {
+    /** Sets the connection to the kernel, and the directory that it is mounted on. */
+    void connect(Device to, Negotiation negotiation, Path directory) {
+        mountPoint = directory;
         mapsDirectHandles = negotiation.has(InitFlag.DIRECT_IO_ALLOW_MMAP);
         canPrune = negotiation.kernelMinor() >= Notify.PRUNE_MINOR;
         device = to;
@@ -169,13 +172,24 @@ final class Notifier implements KernelCache {
 
     @Override
     public boolean refreshAttributes(int thread) {
-        if (thread == 0 || !refreshes.tryAcquire()) {
+        return thread != 0 && refresh(() -> AttributeRefresh.run(thread, buffers.get()));
+    }
+
+    @Override
+    public boolean refreshAttributes(InodeId inode) {
+        Path directory = mountPoint;
+        return directory != null
+                && refresh(() -> AttributeRefresh.run(directory, inode.value(), buffers.get()));
+    }
+
+    private boolean refresh(BooleanSupplier action) {
+        if (!refreshes.tryAcquire()) {
             return false;
         }
         Supplier<Boolean> refresh =
                 () -> {
                     try {
-                        return AttributeRefresh.run(thread, buffers.get());
+                        return action.getAsBoolean();
                     } finally {
                         refreshes.release();
                     }

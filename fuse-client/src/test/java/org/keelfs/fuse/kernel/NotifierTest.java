@@ -41,7 +41,7 @@ class NotifierTest {
         log.start();
         logger.addAppender(log);
         device = Mounting.mount(dir, OPTIONS);
-        notifier.connect(device, KernelMount.negotiate(device, OPTIONS));
+        notifier.connect(device, KernelMount.negotiate(device, OPTIONS), Path.of("/"));
     }
 
     @AfterEach

@@ -106,6 +106,16 @@ final class NfsTest {
     }
 
     @Test
+    void localProgramsGetTheSizeOfAFileWhoseModeIsNarrowed() {
+        run(
+                """
+                start_gateway one $D/mnt2 "$export"
+                touch $A/log; setfacl -m u:1001:- $A/log
+                is "$(nsenter --net=/proc/$network/ns/net python3 ${KEELFS%/*/*}/it/src/test/resources/nfs/growing.py $A/log $B/log $ADDRESS /mnt/$N)" 0
+                """);
+    }
+
+    @Test
     void anOrdinaryUserCopiesTreesAndWritesModesBackWithoutDamage() {
         run(
                 """
@@ -116,8 +126,16 @@ final class NfsTest {
                 for v in 3 4; do
                     client "mkdir /mnt/$v; mount -t nfs $options -o vers=$v,actimeo=1 $ADDRESS:/mnt/$N /mnt/$v"
                     touch $A/f$v; chown 1000:1000 $A/f$v; setfacl --set u::rw,u:1001:rw,u:1002:-,g::r,o::r $A/f$v
-                    as_owner "chmod --reference=f$v f$v; chmod u+x f$v"
-                    is "$(acl_of $A/f$v)" 'user::rwx user:1001:rw- user:1002:--- group::r-- mask::rw- other::r--'
+                    for mode in --reference=f$v u+x 700 400; do
+                        exits 1 as_owner "chmod $mode f$v"; says 'Operation not permitted'
+                    done
+                    is "$(acl_of $A/f$v)" 'user::rw- user:1001:rw- user:1002:--- group::r-- mask::rw- other::r--'
+
+                    # What only named entries use stays in the mask.
+                    touch $A/h$v; chown 1000:1000 $A/h$v; setfacl --set u::rw,u:1001:rw,g::r,o::r $A/h$v
+                    as_owner "chmod --reference=h$v h$v; chmod u+x h$v"
+                    exits 1 as_owner "chmod a-w h$v"; says 'Operation not permitted'
+                    is "$(acl_of $A/h$v)" 'user::rwx user:1001:rw- group::r-- mask::rw- other::r--'
 
                     # A permission that the client sees and removes is removed for everybody.
                     touch $A/g$v; chown 1000:1000 $A/g$v; setfacl --set u::rw,u:1001:rw,g::r,o::r $A/g$v
