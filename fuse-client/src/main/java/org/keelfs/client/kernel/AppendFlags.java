@@ -16,9 +16,6 @@ public final class AppendFlags {
     private static final long RWF_APPEND = 0x10;
     private static final long RWF_NOAPPEND = 0x20;
 
-    /** The end of the last append by the kernel's count, which may differ from the file's size. */
-    private volatile long kernelEnd = -1;
-
     private volatile boolean usesAppendFlag;
 
     /** Whether the mount has held the lease since it last inspected a write without O_APPEND. */
@@ -28,14 +25,15 @@ public final class AppendFlags {
      * Returns the open flags of a write, with O_APPEND as the program has asked for it. The caller
      * must not use a lease.
      *
-     * @param isAtEnd whether the write's offset is known to be the size of the file
+     * @param isAtEnd whether the write's offset is known to be the size of the file, or the size
+     *     that the kernel assumes
      * @param kernelHasSize whether the kernel's size is current, so that it appends correctly
      */
-    public int correct(Call call, int flags, long offset, boolean isAtEnd, boolean kernelHasSize) {
+    public int correct(Call call, int flags, boolean isAtEnd, boolean kernelHasSize) {
         boolean appends = (flags & OpenFlags.APPEND) != 0;
         boolean isPlain =
                 appends
-                        ? isAtEnd || (offset == kernelEnd && !kernelHasSize)
+                        ? isAtEnd
                         : kernelHasSize || (!usesAppendFlag && isInspected.getAsBoolean());
         // The submitter of asynchronous direct I/O does not wait in the call.
         if (isPlain || call.pid() == 0 || (flags & OpenFlags.DIRECT) != 0) {
@@ -53,13 +51,10 @@ public final class AppendFlags {
     /**
      * A write with these corrected flags has succeeded.
      *
-     * @param end the kernel's offset behind it
      * @param watchLease returns a test of whether the mount has held the file's lease since
      */
-    public void onWritten(int flags, long end, Supplier<BooleanSupplier> watchLease) {
-        if ((flags & OpenFlags.APPEND) != 0) {
-            kernelEnd = end;
-        } else if (!isInspected.getAsBoolean()) {
+    public void onWritten(int flags, Supplier<BooleanSupplier> watchLease) {
+        if ((flags & OpenFlags.APPEND) == 0 && !isInspected.getAsBoolean()) {
             isInspected = watchLease.get();
         }
     }

@@ -248,11 +248,11 @@ final class FileOperations {
         if (open == null || state == null) {
             return writeAsGiven(call, asked);
         }
+        boolean kernelHasSize = state.inKernel.areCurrent();
         boolean isAtEnd =
-                state.ownedOrNull() instanceof OwnedFile file && file.size() == asked.offset;
-        int flags =
-                open.appendFlags.correct(
-                        call, asked.flags, asked.offset, isAtEnd, state.inKernel.areCurrent());
+                (state.ownedOrNull() instanceof OwnedFile file && file.size() == asked.offset)
+                        || (!kernelHasSize && asked.offset == state.appendEnd);
+        int flags = open.appendFlags.correct(call, asked.flags, isAtEnd, kernelHasSize);
         int start = asked.source.position();
         long at =
                 writeAsGiven(
@@ -265,10 +265,9 @@ final class FileOperations {
                                 flags,
                                 asked.killSuidGid,
                                 false));
-        open.appendFlags.onWritten(
-                flags,
-                asked.offset + asked.source.limit() - start,
-                () -> leases.watch(asked.inode));
+        state.appendEnd =
+                (flags & OpenFlags.APPEND) == 0 ? -1 : asked.offset + asked.source.limit() - start;
+        open.appendFlags.onWritten(flags, () -> leases.watch(asked.inode));
         return at;
     }
 
