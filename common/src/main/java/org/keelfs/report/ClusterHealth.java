@@ -380,6 +380,7 @@ public record ClusterHealth(StatusReply status) {
             all.add(new Concern("silent:" + node.getNode(), text, Duration.ofMinutes(1)));
         }
         addPort(all, name, node);
+        addPlacement(all, name, node);
         if (node.getDiskFailing()) {
             String text =
                     "%s has a bad disk, which returned %s: replace it when the node is empty"
@@ -406,6 +407,32 @@ public record ClusterHealth(StatusReply status) {
         String key = "node %d (%s)".formatted(node.getNode(), node.getName());
         addClock(all, key, name, node.getClockAheadMs());
         addCertificate(all, key, name, node.getCertificateUntilMs());
+    }
+
+    private static void addPlacement(List<Concern> all, String name, NodeStatus node) {
+        if (node.hasClaimedRack()) {
+            String text =
+                    "%s claims rack '%s' and host '%s', but joined with rack '%s' and host '%s': if it has moved, run keelfs node accept %s"
+                            .formatted(
+                                    name,
+                                    node.getClaimedRack(),
+                                    node.getClaimedHostname(),
+                                    node.getRack(),
+                                    node.getHostname(),
+                                    node.getName());
+            all.add(new Concern("location:" + node.getNode(), text, Duration.ofMinutes(10)));
+        }
+        if (node.getSharedCertificateChunks() > 0) {
+            String text =
+                    "%s replicas on several stores of %s: they move when another node has space"
+                            .formatted(
+                                    Plural.of(
+                                            node.getSharedCertificateChunks(),
+                                            "chunk has",
+                                            "chunks have"),
+                                    node.getName());
+            all.add(new Concern("stores:" + node.getNode(), text, Duration.ofMinutes(10)));
+        }
     }
 
     static boolean isAlmostFull(NodeStatus node) {

@@ -41,6 +41,7 @@ public interface RpcAuthority {
                         case CHANGE_PEOPLE, LIST_PEOPLE -> role == Role.ADMIN;
                         case REMOVE_NODE,
                                 CHANGE_NODE,
+                                ACCEPT_NODE,
                                 HEAL,
                                 EVICT_SESSION,
                                 FSCK,

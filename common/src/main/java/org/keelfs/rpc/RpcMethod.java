@@ -39,6 +39,7 @@ public enum RpcMethod {
     REMOVE_NODE(90),
     MOVE_CHUNK(91),
     CHANGE_NODE(92),
+    ACCEPT_NODE(300),
     HEAL(95),
     FSCK(93),
     INVITE(96),

@@ -28,6 +28,7 @@ import org.keelfs.wire.proto.KeysProto.ChangeKeysReply;
 import org.keelfs.wire.proto.KeysProto.ChangeKeysRequest;
 import org.keelfs.wire.proto.KeysProto.ReadKeysReply;
 import org.keelfs.wire.proto.KeysProto.ReadKeysRequest;
+import org.keelfs.wire.proto.MetadataProto.AcceptNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeaseReply;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeaseRequest;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeasesReply;
@@ -339,6 +340,10 @@ public final class Rpcs {
     /** Admin to metadata server. */
     public static final Rpc<ChangeNodeRequest, NodeReply> CHANGE_NODE =
             add(RpcMethod.CHANGE_NODE, ChangeNodeRequest.class, NodeReply.class, WAITS_FOR_NODES);
+
+    /** Admin to metadata server: records the rack and host that a node claims. */
+    public static final Rpc<AcceptNodeRequest, NodeReply> ACCEPT_NODE =
+            add(RpcMethod.ACCEPT_NODE, AcceptNodeRequest.class, NodeReply.class, WAITS_FOR_NODES);
 
     /** Admin to metadata server. */
     public static final Rpc<HealRequest, HealReply> HEAL =

@@ -65,6 +65,45 @@ public record NodeRow(
      */
     public record Replaced(long lastStart, long logEnd, NonVoting nonVoting, long epoch) {}
 
+    /**
+     * The failure domains of a node.
+     *
+     * @param hostname empty for a host of its own
+     */
+    public record Location(String rack, String hostname) {
+        @Override
+        public String toString() {
+            return "rack '%s' and host '%s'".formatted(rack, hostname);
+        }
+    }
+
+    /** Where placement assumes the node to be. */
+    public Location location() {
+        return new Location(rack, hostname);
+    }
+
+    /** The same node in another rack or on another host. */
+    public NodeRow locatedAt(Location location) {
+        return new NodeRow(
+                id,
+                storeIdentity,
+                name,
+                host,
+                port,
+                location.rack,
+                gone,
+                lastStart,
+                registration,
+                logEnd,
+                nonVoting,
+                replaced,
+                draining,
+                location.hostname,
+                replacement,
+                maintainedUntilMs,
+                comparison);
+    }
+
     /** The node reported a longer log. */
     public NodeRow withLogEnd(long end) {
         return with(gone, end, draining, replacement, maintainedUntilMs, comparison);

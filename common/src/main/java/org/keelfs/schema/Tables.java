@@ -4,6 +4,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.NodeId;
 import org.keelfs.model.SessionId;
 
 /** All tables of the metadata server. */
@@ -84,6 +85,9 @@ public interface Tables extends NamespaceTables {
     void putVolume(VolumeRow row);
 
     List<NodeRow> nodes();
+
+    /** The storage node with this number, also a removed one, or null. */
+    @Nullable NodeRow node(NodeId id);
 
     void putNode(NodeRow row);
 

@@ -487,6 +487,12 @@ public final class StoredTables implements Tables {
     }
 
     @Override
+    public @Nullable NodeRow node(NodeId id) {
+        byte[] value = keys.get(Family.CLUSTER, Keys.of(Keys.NODE, id.value()));
+        return value == null ? null : RowMessages.node(id, value);
+    }
+
+    @Override
     public void putNode(NodeRow row) {
         keys.put(Family.CLUSTER, Keys.of(Keys.NODE, row.id().value()), RowMessages.encode(row));
     }

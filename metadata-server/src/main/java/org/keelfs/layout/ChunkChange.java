@@ -307,7 +307,7 @@ public sealed interface ChunkChange {
     /**
      * The commit of a change of the replica set (R9). Refused unless the epoch is still the chunk's
      * current one and the old set is in effect. Refused also while a copy of the chunk is not OPEN,
-     * or the chunk itself is such a copy.
+     * or the chunk itself is such a copy, and if a new member has the certificate of another one.
      *
      * @param sealed in the epoch, on the new set
      */
@@ -319,7 +319,8 @@ public sealed interface ChunkChange {
             if (row == null
                     || row.epoch() != sealed.epoch()
                     || !row.replicas().equals(from)
-                    || !row.isMovable()) {
+                    || !row.isMovable()
+                    || !CertificateRule.allows(tables, from.nodes(), to.nodes())) {
                 return null;
             }
             ChunkRow changed = row.withReplicas(to).handedOver(sealed.digest());

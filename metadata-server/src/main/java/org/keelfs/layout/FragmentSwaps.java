@@ -3,10 +3,12 @@ package org.keelfs.layout;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Set;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.model.ChunkId;
+import org.keelfs.model.NodeId;
 import org.keelfs.schema.Fragment;
 import org.keelfs.schema.PackRow;
 import org.keelfs.schema.Tables;
@@ -56,8 +58,16 @@ public class FragmentSwaps {
                 hasRightHash(old, sha256), Errno.EIO, "the rebuilt fragment has a wrong SHA-256");
         fragments.add(
                 swap.index(), new Fragment(fresh.id(), fresh.node(), fresh.epoch(), old.sha256()));
+        FsException.require(
+                CertificateRule.allows(tables, nodesOf(pack.fragments()), nodesOf(fragments)),
+                Errno.ESTALE,
+                "another store with the node's certificate has a fragment of the pack");
         tables.packs().putPack(pack.withFragments(fragments));
         tables.putGarbage(old.garbage());
+    }
+
+    private static List<NodeId> nodesOf(List<Fragment> fragments) {
+        return fragments.stream().map(Fragment::node).toList();
     }
 
     /** One wrong source gives wrong bytes with right checksums. Only the hash shows that. */

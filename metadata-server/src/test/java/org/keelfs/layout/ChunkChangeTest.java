@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.keelfs.model.Caller;
@@ -26,9 +27,11 @@ import org.keelfs.namespace.Origin;
 import org.keelfs.namespace.RootDirectory;
 import org.keelfs.namespace.SetAttributesCommand;
 import org.keelfs.namespace.WriteBackCommand;
+import org.keelfs.register.NonVoting;
 import org.keelfs.register.WholeChunk;
 import org.keelfs.schema.ChunkRow;
 import org.keelfs.schema.Counter;
+import org.keelfs.schema.NodeRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeRow;
 import org.keelfs.tables.StoredTables;
@@ -80,11 +83,50 @@ class ChunkChangeTest {
         assertTrue(moves(copy.id()));
     }
 
+    @Test
+    void noChangeGivesACertificateASecondReplica() {
+        List<String> names = List.of("a", "b", "c", "c", "c");
+        for (int id = 1; id <= names.size(); id++) {
+            tables.putNode(
+                    new NodeRow(
+                            new NodeId(id),
+                            new byte[16],
+                            names.get(id - 1),
+                            "h",
+                            1,
+                            "",
+                            false,
+                            0,
+                            0,
+                            0,
+                            NonVoting.NONE,
+                            List.of(),
+                            false,
+                            "",
+                            0,
+                            0,
+                            NodeRow.Comparison.NONE));
+        }
+        ChunkId chunk = putChunk(file("f"), 0, NO_WRITER);
+        tables.putChunk(tables.chunk(chunk).withReplicas(set(3, 4, 5)));
+        assertTrue(moves(chunk, set(1, 4, 5)), "a set of release 0.2.0 is repaired in steps");
+        assertTrue(moves(chunk, set(1, 2, 5)));
+        assertFalse(moves(chunk, set(1, 4, 5)));
+        assertFalse(moves(chunk, set(1, 2, 4, 5)));
+        assertTrue(moves(chunk, set(1, 2, 4)), "a new disk takes over from the old one");
+    }
+
+    private static ReplicaSet set(int... numbers) {
+        return new ReplicaSet(IntStream.of(numbers).mapToObj(NodeId::new).toList());
+    }
+
     /** Moves the chunk from whatever node it is on to the next one. */
     private boolean moves(ChunkId id) {
+        return moves(id, set(tables.chunk(id).replicas().nodes().getFirst().value() + 1));
+    }
+
+    private boolean moves(ChunkId id, ReplicaSet to) {
         ChunkRow row = tables.chunk(id);
-        var next = new NodeId(row.replicas().nodes().getFirst().value() + 1);
-        var to = new ReplicaSet(List.of(next));
         var sealed = WholeChunk.forReaders(id, row.epoch(), null);
         return new ChunkChange.ChangeReplicas(sealed, row.replicas(), to).apply(tables) != null;
     }

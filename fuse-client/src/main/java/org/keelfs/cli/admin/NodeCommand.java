@@ -16,6 +16,7 @@ import org.keelfs.cli.session.UnitOptions;
 import org.keelfs.model.NodeId;
 import org.keelfs.report.ClusterReport;
 import org.keelfs.report.Units;
+import org.keelfs.wire.proto.MetadataProto.AcceptNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.NodeDuty;
 import org.keelfs.wire.proto.MetadataProto.NodeReply;
@@ -32,6 +33,7 @@ import picocli.CommandLine.Parameters;
             NodeCommand.Drain.class,
             NodeCommand.Replace.class,
             NodeCommand.Maintenance.class,
+            NodeCommand.Accept.class,
             NodeCommand.Remove.class
         })
 public class NodeCommand {
@@ -281,6 +283,27 @@ public class NodeCommand {
                             .formatted(
                                     Units.time(time),
                                     Plural.of(reply.getChunks(), "chunk stays", "chunks stay")));
+        }
+    }
+
+    @Command(
+            name = "accept",
+            footer = "%nExample: keelfs node accept node3",
+            description = {
+                "Accepts the rack and host name in the configuration of a storage node that has moved.",
+                "Until then, the node keeps those with which it joined. Replicas may move afterwards."
+            })
+    static final class Accept implements Callable<Integer> {
+        @Mixin Target target = new Target();
+
+        @Override
+        public Integer call() throws Exception {
+            target.check();
+            var request = AcceptNodeRequest.newBuilder().setNode(target.node).setId(target.id);
+            try (var server = target.admin.connect()) {
+                NodeReply reply = server.acceptNode(request.build());
+                return target.say(reply, reply.getMessage());
+            }
         }
     }
 

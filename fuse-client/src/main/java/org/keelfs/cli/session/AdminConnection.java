@@ -31,6 +31,7 @@ import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.KeysProto.ChangeKeysRequest;
 import org.keelfs.wire.proto.KeysProto.ReadKeysReply;
 import org.keelfs.wire.proto.KeysProto.ReadKeysRequest;
+import org.keelfs.wire.proto.MetadataProto.AcceptNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.BackupReply;
 import org.keelfs.wire.proto.MetadataProto.BackupRequest;
 import org.keelfs.wire.proto.MetadataProto.CertificateStatus;
@@ -178,6 +179,11 @@ public final class AdminConnection implements AutoCloseable {
     public NodeReply changeNode(ChangeNodeRequest request) throws InterruptedException {
         var reply = call(Rpcs.CHANGE_NODE, request, COUNT_TIMEOUT_MS);
         return Rpcs.CHANGE_NODE.orThrow(reply);
+    }
+
+    /** Records the rack and host that a node claims. The reply's message describes the result. */
+    public NodeReply acceptNode(AcceptNodeRequest request) throws InterruptedException {
+        return Rpcs.ACCEPT_NODE.orThrow(call(Rpcs.ACCEPT_NODE, request, COUNT_TIMEOUT_MS));
     }
 
     /** The leader's last answer to FIND_LEADER; without a leader, that of any server. */

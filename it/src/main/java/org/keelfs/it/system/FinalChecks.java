@@ -103,6 +103,11 @@ final class FinalChecks {
         if (!eventually(20 * S, () -> cluster.keelfs("fsck --deep").exitCode() == 0)) {
             cluster.require("fsck --deep");
         }
+        StatusReply status = cluster.status();
+        journal.check(
+                status.getNodesList().stream().allMatch(n -> n.getSharedCertificateChunks() == 0),
+                "one certificate has two replicas of a chunk",
+                status::toString);
         if (cluster.servers().size() > 1) {
             journal.check(
                     eventually(700 * MS, () -> tablesOfServers().stream().distinct().count() == 1),

@@ -36,6 +36,7 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.wire.proto.MetadataProto.NodeState;
+import org.keelfs.wire.proto.MetadataProto.NodeStatus;
 
 /** Replicas move to other storage nodes, or change in number, while programs go on. */
 @Tag(Tags.EXTENDED)
@@ -73,6 +74,34 @@ final class HealingScenesTest {
         String line = ++lineCount + "\n";
         shell.append("log", line);
         log.append(line);
+    }
+
+    /**
+     * The holder of node3's certificate starts two large stores in invented racks, and wipes all.
+     */
+    @Scene("programs=0 nodes=3 metadata.heartbeat=300ms")
+    void oneCertificateNeverGetsTwoReplicas(Simulation run) {
+        SimulatedCluster cluster = run.cluster();
+        var shell = MountShell.on(run, 1);
+        for (int i = 0; i < 6; i++) {
+            shell.write("f" + i, 0, small(i));
+        }
+        for (int newest = 3; newest <= 4; newest++) {
+            cluster.addLyingStore("node3", newest).start();
+            VirtualTime.sleep(90 * S);
+            assertSays(run, "status", "claims rack 'invented" + newest + "'");
+            // Even an administrator who believes it gives it no second replica.
+            cluster.require("node accept --id " + (newest + 1));
+            VirtualTime.sleep(90 * S);
+        }
+        List<NodeStatus> stores = cluster.status().getNodesList();
+        assertEquals(6, stores.stream().skip(2).mapToLong(NodeStatus::getChunks).sum());
+        try (var _ = run.faults().begin(FaultKind.KILL, cluster.nodes().subList(2, 5))) {
+            var reader = MountShell.on(run, 2);
+            for (int i = 0; i < 6; i++) {
+                assertArrayEquals(small(i), reader.read("f" + i));
+            }
+        }
     }
 
     /** Of three replicas two are lost, one after the other. Then a third node is silent. */

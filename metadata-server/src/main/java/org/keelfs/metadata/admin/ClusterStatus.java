@@ -251,7 +251,11 @@ public final class ClusterStatus {
         if (report.storedBytes() instanceof Long storedBytes) {
             status.setStoredBytes(storedBytes);
         }
+        if (node.unacceptedLocation() instanceof NodeRow.Location claimed) {
+            status.setClaimedRack(claimed.rack()).setClaimedHostname(claimed.hostname());
+        }
         return status.setRelease(report.release())
+                .setSharedCertificateChunks(census.sharingCertificate(row.id()))
                 .setLastScrubMs(report.lastScrubMs())
                 .setDamagedSectors(report.damagedSectors())
                 .setRepairedSectors(report.repairedSectors())

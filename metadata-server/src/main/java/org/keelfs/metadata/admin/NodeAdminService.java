@@ -3,6 +3,7 @@ package org.keelfs.metadata.admin;
 import java.time.Instant;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
@@ -36,6 +37,7 @@ import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.ChunkRow;
 import org.keelfs.schema.NodeRow;
 import org.keelfs.schema.VolumeRow;
+import org.keelfs.wire.proto.MetadataProto.AcceptNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.NodeDuty;
 import org.keelfs.wire.proto.MetadataProto.NodeReply;
@@ -79,6 +81,48 @@ public final class NodeAdminService {
     public void addTo(RpcRoutes routes) {
         routes.add(Rpcs.REMOVE_NODE, this::remove);
         routes.add(Rpcs.CHANGE_NODE, this::change);
+        routes.add(Rpcs.ACCEPT_NODE, this::accept);
+    }
+
+    private void accept(RpcRequest rpc, AcceptNodeRequest request) {
+        decide(Rpcs.ACCEPT_NODE, rpc, false, _ -> acceptLocation(request));
+    }
+
+    /** All stores of the name move, so that a later store inherits the new location. */
+    private CompletableFuture<NodeReply> acceptLocation(AcceptNodeRequest request) {
+        List<NodeRow> stores =
+                request.getId() == 0
+                        ? storesOf(request.getNode())
+                        : List.of(find("", request.getId()));
+        NodeRow row = stores.getLast();
+        List<NodeRow.Location> claimed =
+                stores.stream()
+                        .map(each -> Objects.requireNonNull(nodes.node(each.id())))
+                        .map(NodeTable.Node::unacceptedLocation)
+                        .filter(Objects::nonNull)
+                        .distinct()
+                        .toList();
+        if (claimed.size() > 1) {
+            throw new FsException(
+                    Errno.EINVAL,
+                    "the stores of %s claim different locations: give --id with the one to accept"
+                            .formatted(row.name()));
+        }
+        NodeReply.Builder reply = about(row, heldBy(row));
+        if (claimed.isEmpty()) {
+            reply.setMessage("claims no other location, and keeps " + row.location());
+            return CompletableFuture.completedFuture(reply.build());
+        }
+        NodeRow.Location location = claimed.getFirst();
+        LOG.info("{} now has {}", row.name(), location);
+        CompletableFuture<?>[] recorded =
+                nodes.all().stream()
+                        .map(NodeTable.Node::row)
+                        .filter(each -> each.name().equals(row.name()))
+                        .map(each -> record(each.locatedAt(location)))
+                        .toArray(CompletableFuture[]::new);
+        return CompletableFuture.allOf(recorded)
+                .thenApply(_ -> reply.setMessage("now has " + location).build());
     }
 
     /** Removes a node whose store will not come back. */

@@ -11,10 +11,12 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CancellationException;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.keelfs.metadata.placement.Candidate;
 import org.keelfs.metadata.placement.Copysets;
 import org.keelfs.metadata.placement.MoveChooser;
+import org.keelfs.metadata.placement.Placement;
 import org.keelfs.metadata.placement.Spread;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
@@ -39,6 +41,10 @@ public final class CensusCount {
 
     private final Map<NodeId, NonVoting> nonVoting = new HashMap<>();
     private final List<Candidate> all;
+
+    /** The stores that have the same name as another one. */
+    private final List<Candidate> namesakes;
+
     private final List<Candidate> candidates;
     private final List<ChunkId> badFragments;
     private final List<NodeSetCount> chunkSets = new ArrayList<>();
@@ -46,6 +52,7 @@ public final class CensusCount {
     private final Set<Long> damagedPacks = new LinkedHashSet<>();
     final List<NodeSetShare> chunks = new ArrayList<>();
     final List<NodeSetShare> packs = new ArrayList<>();
+    final Map<NodeId, Long> sharingCertificate = new HashMap<>();
     long crowdedRacks;
     long crowdedHosts;
     long crowdedPacks;
@@ -55,6 +62,11 @@ public final class CensusCount {
     /** Copies what the count needs to know of the nodes. Runs on the service's executor. */
     CensusCount(NodeTable nodes, long nowNs) {
         all = nodes.allNodes(nowNs);
+        namesakes =
+                all.stream().collect(Collectors.groupingBy(Candidate::name)).values().stream()
+                        .filter(stores -> stores.size() > 1)
+                        .flatMap(List::stream)
+                        .toList();
         candidates = nodes.candidates(nowNs);
         badFragments = nodes.badFragments().all();
         nodes.all().stream()
@@ -97,6 +109,9 @@ public final class CensusCount {
             for (NodeSetCount set :
                     chunkSets.subList(at, Math.min(at + CHOOSER_SETS, chunkSets.size()))) {
                 addShares(chunks, set, nonVotingOf(tables.nodeSets(), set.nodeSet()));
+                if (countIfSharingCertificate(set)) {
+                    continue;
+                }
                 int urgency = chooser.urgency(set.nodeSet().replicas());
                 crowdedRacks += urgency == MoveChooser.RACK ? set.count() : 0;
                 crowdedHosts += urgency == MoveChooser.HOST ? set.count() : 0;
@@ -105,6 +120,7 @@ public final class CensusCount {
         Map<NodeSet, Map<List<NodeId>, Long>> damaged = damaged(tables.packs());
         packSets.forEach(
                 set -> addShares(packs, set, damaged.getOrDefault(set.nodeSet(), Map.of())));
+        packSets.forEach(this::countIfSharingCertificate);
         nonVotingChunks =
                 NodeSetShare.sum(chunks, each -> 2 * each.impaired().size() >= each.size());
         crowdedPacks =
@@ -114,6 +130,17 @@ public final class CensusCount {
                                 new Spread(each.among(all)).mostOnOneHost()
                                         > each.nodeSet().code().parity());
         return this;
+    }
+
+    private boolean countIfSharingCertificate(NodeSetCount set) {
+        List<NodeId> members = set.nodeSet().nodes();
+        Candidate duplicate =
+                Placement.duplicate(
+                        namesakes.stream().filter(each -> members.contains(each.node())).toList());
+        if (duplicate != null) {
+            sharingCertificate.merge(duplicate.node(), set.count(), Long::sum);
+        }
+        return duplicate != null;
     }
 
     private static void endIfInterrupted() {

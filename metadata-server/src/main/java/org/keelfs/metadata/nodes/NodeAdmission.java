@@ -32,6 +32,10 @@ public final class NodeAdmission {
      * When a store has registered more recently than its row says, this server runs on an older
      * copy of its own store. The store keeps its votes then.
      *
+     * A name keeps the rack and the host of its first registration, also for a new store. Otherwise a
+     * node could attract replicas by claiming to be in a place of its own. Only an administrator
+     * changes them, with `keelfs node accept`.
+     *
      * A lost answer changes nothing: the store registers again and finds its own start in the row.
      */
 
@@ -75,10 +79,24 @@ public final class NodeAdmission {
         record Admitted(NodeRow row) implements Answer {}
     }
 
-    /** The record of a store that a lost part of the log has admitted under this number. */
-    public static Known former(NodeId id, RegisterNodeRequest request) {
-        NodeRow row = row(id, request, 0, NonVoting.NONE, List.of(), null);
-        return new Known(row.withLogEnd(0), LastStart.SILENT, 0);
+    /**
+     * The record of a store that a lost part of the log has admitted under this number.
+     *
+     * @param all the stores on record, ascending by number
+     */
+    public static Known former(NodeId id, RegisterNodeRequest request, List<Known> all) {
+        return new Known(newRow(id, request, 0, all).withLogEnd(0), LastStart.SILENT, 0);
+    }
+
+    private static NodeRow newRow(
+            NodeId id, RegisterNodeRequest request, long registration, List<Known> all) {
+        NodeRow row = row(id, request, registration, NonVoting.NONE, List.of(), null);
+        return all.reversed().stream()
+                .map(Known::row)
+                .filter(older -> older.name().equals(row.name()))
+                .findFirst()
+                .map(older -> row.locatedAt(older.location()))
+                .orElse(row);
     }
 
     /**
@@ -143,8 +161,7 @@ public final class NodeAdmission {
                     certificate, STORES_MAX);
         }
         int number = Math.max(lastNumber, all.isEmpty() ? 0 : all.getLast().row.id().value()) + 1;
-        return new Answer.Admitted(
-                row(new NodeId(number), request, freshEpoch, NonVoting.NONE, List.of(), null));
+        return new Answer.Admitted(newRow(new NodeId(number), request, freshEpoch, all));
     }
 
     /** Only the newest store counts: the setting may stay in the configuration. */
@@ -233,7 +250,7 @@ public final class NodeAdmission {
                 request.getName(),
                 request.getHost(),
                 request.getPort(),
-                request.getRack(),
+                before == null ? request.getRack() : before.rack(),
                 false,
                 startOf(request),
                 registration,
@@ -241,7 +258,7 @@ public final class NodeAdmission {
                 nonVoting,
                 replaced,
                 before != null && before.draining(),
-                request.getHostname(),
+                before == null ? request.getHostname() : before.hostname(),
                 before == null ? 0 : before.replacement(),
                 before == null ? 0 : before.maintainedUntilMs(),
                 before == null ? NodeRow.Comparison.NONE : before.comparison());

@@ -103,6 +103,7 @@ public final class NodeTable {
     public static final class Node {
         private NodeRow row;
         private boolean registered;
+        private NodeRow.@Nullable Location claimed;
         private final NodeContact contact = new NodeContact();
         private final MissedChunks missed = new MissedChunks();
         private long heardNs;
@@ -154,6 +155,11 @@ public final class NodeTable {
 
         public NodeRow row() {
             return row;
+        }
+
+        /** The location that the node has claimed to this server, if its row has another one. */
+        public NodeRow.@Nullable Location unacceptedLocation() {
+            return row.location().equals(claimed) ? null : claimed;
         }
 
         /** Whether the node has registered since this server started. */
@@ -232,6 +238,11 @@ public final class NodeTable {
         Comparison planned = node.registered ? node.next : new Comparison(dailyNs, false);
         onRegistered(row, totalBytes, freeBytes, nowNs);
         node.next = wasAway ? node.next : planned;
+    }
+
+    /** Notes the rack and host in a node's registration. They have no effect on placement. */
+    public void onClaimed(NodeId id, NodeRow.Location location) {
+        Objects.requireNonNull(nodes.get(id)).claimed = location;
     }
 
     /** Writes the state of a node's comparisons into its row. Returns the row. */
@@ -666,7 +677,7 @@ public final class NodeTable {
 
     /**
      * Nodes to which replicas may move. Of all stores under one certificate only the live one
-     * counts, or else the newest. So two replicas of a chunk never share a certificate.
+     * counts, or else the newest. So the replicas of a new chunk never share a certificate.
      */
     public List<Candidate> candidates(long nowNs) {
         return candidates(node -> !isLastChoice(node), nowNs);
@@ -847,6 +858,7 @@ public final class NodeTable {
     private Candidate candidate(Node node, long nowNs) {
         return new Candidate(
                 node.row.id(),
+                node.row.name(),
                 node.row.rack(),
                 node.row.hostname(),
                 node.registered ? node.report.freeBytes() : Long.MAX_VALUE >>> 1,

@@ -231,6 +231,11 @@ public final class ReplicaCensus {
         return new Crowded(counted.crowdedRacks, counted.crowdedHosts);
     }
 
+    /** Chunks and packs that are on this store and on another one with the same certificate. */
+    public long sharingCertificate(NodeId id) {
+        return counted.sharingCertificate.getOrDefault(id, 0L);
+    }
+
     /** Chunks on this node that have a replica on each of the targets already. */
     public long withoutTarget(NodeId drained, Set<NodeId> targets) {
         return count(each -> each.has(drained) && targets.stream().allMatch(each::has));

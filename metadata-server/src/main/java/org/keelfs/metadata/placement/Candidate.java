@@ -6,6 +6,8 @@ import org.keelfs.model.NodeId;
  * A node that has replicas or could take one.
  *
  * @param node its number
+ * @param name the name in its certificate. A node that has lost a disk has several stores of one
+ *     name, and a chunk must not have replicas on two of them
  * @param rack its failure domain
  * @param hostname what fails together with the node inside of its rack; empty: a host of its own
  * @param freeBytes free space without what is on its way to the node
@@ -15,6 +17,7 @@ import org.keelfs.model.NodeId;
  */
 public record Candidate(
         NodeId node,
+        String name,
         String rack,
         String hostname,
         long freeBytes,
@@ -37,6 +40,13 @@ public record Candidate(
     /** The node with an empty disk and no load. */
     Candidate unused() {
         return new Candidate(
-                node, rack, hostname, Math.max(totalBytes, FREE_BYTES_MIN), totalBytes, 0, alive);
+                node,
+                name,
+                rack,
+                hostname,
+                Math.max(totalBytes, FREE_BYTES_MIN),
+                totalBytes,
+                0,
+                alive);
     }
 }

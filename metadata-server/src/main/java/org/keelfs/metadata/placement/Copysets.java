@@ -148,7 +148,7 @@ public final class Copysets {
                     double gain = out.fill() - target.fill();
                     if (gain > bestGain
                             && !set.contains(out.node())
-                            && !ids.contains(id)
+                            && Placement.mayReplace(members, out.node(), target)
                             && spread.allowsSwap(out, target)) {
                         best = new MoveChooser.Move(out.node(), id);
                         bestGain = gain;

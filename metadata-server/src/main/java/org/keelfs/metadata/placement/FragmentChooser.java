@@ -165,24 +165,40 @@ public final class FragmentChooser {
                         : fragment.node();
         ErasureCode code = pack.form().code();
         long seed = fragment.id().value();
+        List<Candidate> targets = targets(pack, index);
         Candidate target =
                 FragmentPlacement.another(
-                        usable.stream().filter(node -> node.node().equals(wanted)).toList(),
+                        targets.stream().filter(node -> node.node().equals(wanted)).toList(),
                         staying,
                         code,
                         seed);
         if (target == null) {
-            target = another(staying, code, seed);
+            target = another(targets, staying, code, seed);
         }
         // A fragment on a crowded host is better than none.
         return target != null || isGood(fragment)
                 ? target
-                : Placement.another(usable, staying, seed);
+                : Placement.another(targets, staying, seed);
     }
 
-    private @Nullable Candidate another(List<Candidate> staying, ErasureCode code, long seed) {
+    /**
+     * The usable nodes that share no certificate with the node of another fragment. Nodes that are
+     * leaving count too, because they stay in the pack until their own fragments are rebuilt.
+     */
+    private List<Candidate> targets(PackRow pack, int index) {
+        List<Candidate> others =
+                IntStream.range(0, pack.fragments().size())
+                        .filter(i -> i != index)
+                        .mapToObj(i -> nodes.get(pack.fragments().get(i).node()))
+                        .filter(Objects::nonNull)
+                        .toList();
+        return usable.stream().filter(node -> !Placement.isAmong(others, node)).toList();
+    }
+
+    private @Nullable Candidate another(
+            List<Candidate> targets, List<Candidate> staying, ErasureCode code, long seed) {
         return copysets.another(
-                FragmentPlacement.allowed(usable, staying, code), staying, code.fragments(), seed);
+                FragmentPlacement.allowed(targets, staying, code), staying, code.fragments(), seed);
     }
 
     private List<Candidate> others(PackRow pack, NodeId but) {
@@ -195,8 +211,8 @@ public final class FragmentChooser {
     }
 
     /**
-     * A move from a host or rack with more than m fragments, to an emptier disk, or from a surplus
-     * set.
+     * A move from a certificate with two fragments, from a host or rack with more than m, to an
+     * emptier disk, or from a surplus set.
      */
     private @Nullable FragmentMove improve(PackRow pack) {
         ErasureCode code = pack.form().code();
@@ -205,16 +221,17 @@ public final class FragmentChooser {
                         .map(each -> Objects.requireNonNull(nodes.get(each.node())))
                         .toList();
         var spread = new Spread(members);
+        Candidate duplicate = Placement.duplicate(members);
         FragmentMove filling = null;
         double best = 0;
         boolean isSaturated = copysets.isSaturated(members, members.size());
         for (int i = 0; i < members.size(); i++) {
             Candidate out = members.get(i);
-            boolean host = spread.onHostOf(out) > code.parity();
+            boolean host = spread.onHostOf(out) > code.parity() || out.equals(duplicate);
             if (host || spread.inRackOf(out) > code.parity()) {
                 List<Candidate> staying = others(pack, out.node());
                 var rest = new Spread(staying);
-                Candidate target = another(staying, code, pack.id());
+                Candidate target = another(targets(pack, i), staying, code, pack.id());
                 if (target != null && (host || rest.inRackOf(target) < rest.inRackOf(out))) {
                     return new FragmentMove(
                             host ? MoveChooser.HOST : MoveChooser.RACK, i, target.node(), "");

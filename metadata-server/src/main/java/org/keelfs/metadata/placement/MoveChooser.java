@@ -24,7 +24,7 @@ public final class MoveChooser {
     /* The urgency of a chunk is a number, and smaller is first:
      * 0, 1, 2 ...: a replica is on a node that leaves; the number of living replicas
      * RACK:        two replicas share a rack although there are enough racks
-     * HOST:        the same of a host
+     * HOST:        the same of a host, or two replicas share a certificate
      * FILL:        a replica is on a disk that is fuller than another one
      * SURPLUS:     the nodes are in too many replica sets, and this one has to end
      * NONE:        nothing has to move */
@@ -173,6 +173,8 @@ public final class MoveChooser {
                                 .anyMatch(
                                         c ->
                                                 c.node().equals(move.target())
+                                                        && Placement.mayReplace(
+                                                                members, move.out(), c)
                                                         && !new Spread(members)
                                                                 .isWiderThan(
                                                                         with(
@@ -186,6 +188,9 @@ public final class MoveChooser {
         List<Candidate> members = members(replicas);
         if (replicas.nodes().stream().anyMatch(leaving::contains)) {
             return (int) members.stream().filter(Candidate::alive).count();
+        }
+        if (Placement.duplicate(members) != null) {
+            return HOST;
         }
         var spread = new Spread(members);
         if (spread.racks() < Math.min(members.size(), available.racks())) {
@@ -296,11 +301,15 @@ public final class MoveChooser {
                                 .filter(
                                         c ->
                                                 c.node().equals(wanted)
-                                                        && !Placement.isAmong(members, c))
+                                                        && Placement.mayReplace(members, out, c))
                                 .findFirst()
                                 .orElseGet(() -> another(targets, members, out, seed));
                 return target == null ? null : new Move(out, target.node());
             }
+        }
+        if (Placement.duplicate(members) instanceof Candidate out) {
+            Candidate target = another(targets, members, out.node(), seed);
+            return target == null ? null : new Move(out.node(), target.node());
         }
         var spread = new Spread(members);
         for (Candidate out :
@@ -361,7 +370,7 @@ public final class MoveChooser {
 
     private static boolean evensOut(List<Candidate> members, Candidate out, Candidate target) {
         return isFuller(out, target)
-                && !Placement.isAmong(members, target)
+                && Placement.mayReplace(members, out.node(), target)
                 && !new Spread(members).isWiderThan(with(members, out.node(), target));
     }
 

@@ -1,6 +1,7 @@
 package org.keelfs.metadata.placement;
 
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
@@ -79,13 +80,35 @@ public final class Placement {
                 seed);
     }
 
+    /** Whether one of these nodes has the same certificate as this node. */
     static boolean isAmong(List<Candidate> nodes, Candidate node) {
         for (Candidate each : nodes) {
-            if (each.node().equals(node.node())) {
+            if (each.name().equals(node.name())) {
                 return true;
             }
         }
         return false;
+    }
+
+    /** Whether a node can take the place of one member without sharing another's certificate. */
+    static boolean mayReplace(List<Candidate> members, NodeId out, Candidate target) {
+        for (Candidate each : members) {
+            if (!each.node().equals(out) && each.name().equals(target.name())) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /**
+     * Returns a member that has the same certificate as another one, or null. Release 0.2.0 could
+     * make such sets. A dead member is preferred, and then the older store.
+     */
+    public static @Nullable Candidate duplicate(List<Candidate> members) {
+        return members.stream()
+                .filter(each -> !mayReplace(members, each.node(), each))
+                .min(Comparator.comparing(Candidate::alive).thenComparing(Candidate::node))
+                .orElse(null);
     }
 
     /**

@@ -127,7 +127,7 @@ public final class NodeService {
         NodeId former = marks.onRegistration(request, peer.commonName());
         var known = new ArrayList<>(nodes.known(peer, clock.nanoTime()));
         if (former != null && request.getStartsCount() > 0) {
-            known.add(NodeAdmission.former(former, request));
+            known.add(NodeAdmission.former(former, request, known));
             known.sort(Comparator.comparing(each -> each.row().id()));
         }
         int last = Math.toIntExact(log.read(tables -> tables.counter(Counter.NODE)));
@@ -158,6 +158,7 @@ public final class NodeService {
                     plausible(request.getFreeBytes()),
                     clock.nanoTime());
         }
+        nodes.onClaimed(row.id(), new NodeRow.Location(request.getRack(), request.getHostname()));
         // One record has the new start and the comparison that it makes due.
         NodeRow stored = nodes.updateRow(row.id(), clock);
         watch(row.id(), rpc.peer());

@@ -73,7 +73,17 @@ final class VerdictTest {
     private static Reseal plan(Verdict verdict, int... nodes) {
         List<Candidate> candidates =
                 Arrays.stream(nodes)
-                        .mapToObj(i -> new Candidate(new NodeId(i), "", "", 1L << 40, 0, 0, true))
+                        .mapToObj(
+                                i ->
+                                        new Candidate(
+                                                new NodeId(i),
+                                                "node" + i,
+                                                "",
+                                                "",
+                                                1L << 40,
+                                                0,
+                                                0,
+                                                true))
                         .toList();
         return ReplicaRepair.plan(verdict, candidates, candidates);
     }

@@ -38,6 +38,7 @@ class HealingRoundTest {
                             i ->
                                     new Candidate(
                                             new NodeId(i),
+                                            "node" + i,
                                             "r" + (i == 5 ? 4 : i),
                                             "",
                                             1L << 40,
@@ -235,7 +236,17 @@ class HealingRoundTest {
     void consolidationGivesWayAfterAMinuteOrAtAFault(boolean fault) {
         List<Candidate> many =
                 IntStream.rangeClosed(1, 30)
-                        .mapToObj(i -> new Candidate(new NodeId(i), "", "", 1L << 40, 0, 0, true))
+                        .mapToObj(
+                                i ->
+                                        new Candidate(
+                                                new NodeId(i),
+                                                "node" + i,
+                                                "",
+                                                "",
+                                                1L << 40,
+                                                0,
+                                                0,
+                                                true))
                         .toList();
         var random = new SplittableRandom(1);
         LongStream.range(1, 4_000)

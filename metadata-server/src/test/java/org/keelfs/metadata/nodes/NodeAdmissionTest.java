@@ -105,6 +105,16 @@ class NodeAdmissionTest {
     }
 
     @Test
+    void aNameKeepsItsRackAndHostAlsoForANewStore() {
+        var first = new NodeRow.Location("r", "m");
+        assertEquals(
+                first, assertAdmitted(17, 7, node1().setRack("x").setHostname("y")).location());
+        assertEquals(first, assertAdmitted(18, 0, empty().setNewStore(17).setRack("x")).location());
+        know(row(17, 1, "node1", true), LastStart.SILENT);
+        assertEquals(first, assertAdmitted(18, 0, empty().setRack("x")).location());
+    }
+
+    @Test
     void aRegistrationWhoseAnswerWasLostIsAskedForAgain() {
         know(assertAdmitted(17, FRESH, node1().setLogEnd(400)), LastStart.HEARD);
         assertAdmitted(17, FRESH, node1().setLogEnd(400));

@@ -35,7 +35,7 @@ class CopysetsTest {
     private void put(int number, String rack, long free, boolean alive) {
         nodes.put(
                 new NodeId(number),
-                new Candidate(new NodeId(number), rack, "", free, DISK, 0, alive));
+                new Candidate(new NodeId(number), "node" + number, rack, "", free, DISK, 0, alive));
     }
 
     @BeforeEach
@@ -136,6 +136,7 @@ class CopysetsTest {
                                 each ->
                                         new Candidate(
                                                 each.node(),
+                                                each.name(),
                                                 each.rack(),
                                                 "",
                                                 DISK / 2,

@@ -40,6 +40,7 @@ class FamilyMovesTest {
                                 i ->
                                         new Candidate(
                                                 new NodeId(i + 1),
+                                                "node" + (i + 1),
                                                 "rack",
                                                 "",
                                                 DISK / 100 * freePercent[i],

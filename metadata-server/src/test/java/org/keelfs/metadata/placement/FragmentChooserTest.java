@@ -35,6 +35,7 @@ class FragmentChooserTest {
             nodes.add(
                     new Candidate(
                             new NodeId(nodes.size() + 1),
+                            "node" + (nodes.size() + 1),
                             place.substring(0, 1),
                             place.substring(0, 2),
                             1L << 40,
@@ -69,6 +70,27 @@ class FragmentChooserTest {
         assertNotNull(move);
         assertEquals(index, move.index());
         assertEquals(new NodeId(target), move.target());
+    }
+
+    private void addStore(String name, String place) {
+        nodes.add(
+                new Candidate(
+                        new NodeId(nodes.size() + 1), name, place, place, 1L << 40, 0, 0, true));
+    }
+
+    @Test
+    void eachReplacedDiskGetsTheFragmentOfItsOwnCertificate() {
+        add("a1-", "b1-", "c1", "d1");
+        addStore("node2", "b");
+        leaving.addAll(List.of(new NodeId(1), new NodeId(2)));
+        assertMove(1, 5, choose("2+2", 1, 2, 3, 4));
+    }
+
+    @Test
+    void fragmentsThatShareACertificateAreSeparated() {
+        add("a1", "b1", "c1");
+        addStore("node2", "invented");
+        assertMove(1, 3, choose("xor", 1, 2, 4));
     }
 
     @Test

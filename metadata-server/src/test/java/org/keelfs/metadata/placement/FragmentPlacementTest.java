@@ -27,6 +27,7 @@ final class FragmentPlacementTest {
                                 all.add(
                                         new Candidate(
                                                 new NodeId(all.size() + 1),
+                                                "node" + (all.size() + 1),
                                                 place.substring(0, 1),
                                                 place,
                                                 freeBytes,

@@ -27,7 +27,16 @@ class MoveChooserTest {
     private final Map<NodeId, NodeId> replacements = new HashMap<>();
 
     private void add(String rack, String hostname, boolean alive) {
-        nodes.add(new Candidate(new NodeId(nodes.size() + 1), rack, hostname, ROOM, 0, 0, alive));
+        nodes.add(
+                new Candidate(
+                        new NodeId(nodes.size() + 1),
+                        "node" + (nodes.size() + 1),
+                        rack,
+                        hostname,
+                        ROOM,
+                        0,
+                        0,
+                        alive));
     }
 
     private static ReplicaSet set(int... numbers) {
@@ -70,6 +79,38 @@ class MoveChooserTest {
         assertEquals(3, chooser.urgency(set(3, 5, 6)), "it drains, and is alive");
         assertEquals(MoveChooser.NONE, chooser.urgency(set(2, 3, 5)));
         assertEquals(new NodeId(1), chooser.choose(set(1, 5, 6), 1).out(), "lost before draining");
+    }
+
+    /** Another store of node3, in a rack of its own and with an empty disk. */
+    private void addStoreOfNode3() {
+        int id = nodes.size() + 1;
+        nodes.add(new Candidate(new NodeId(id), "node3", "invented" + id, "", ROOM, ROOM, 0, true));
+    }
+
+    private void addHalfFullNodes(int count) {
+        for (int id = 1; id <= count; id++) {
+            nodes.add(new Candidate(new NodeId(id), "node" + id, "a", "", ROOM / 2, ROOM, 0, true));
+        }
+    }
+
+    @Test
+    void aFurtherStoreOnlyTakesTheReplicaOfItsOwnCertificate() {
+        addHalfFullNodes(3);
+        addStoreOfNode3();
+        for (int seed = 0; seed < 20; seed++) {
+            assertEquals(set(1, 2, 4), settled(set(1, 2, 3), seed));
+        }
+        leaving.add(new NodeId(1));
+        replacements.put(new NodeId(1), new NodeId(4));
+        assertNull(chooser().choose(set(1, 2, 3), 1));
+    }
+
+    @Test
+    void replicasThatShareACertificateAreSeparated() {
+        addHalfFullNodes(3);
+        addStoreOfNode3();
+        assertEquals(MoveChooser.HOST, chooser().urgency(set(1, 3, 4)));
+        assertEquals(set(1, 2, 4), settled(set(1, 3, 4), 1));
     }
 
     @Test
@@ -117,7 +158,7 @@ class MoveChooserTest {
         add("a", "", true);
         add("b", "", true);
         add("c", "", false);
-        nodes.add(new Candidate(new NodeId(5), "d", "", 1 << 20, 0, 0, true));
+        nodes.add(new Candidate(new NodeId(5), "node5", "d", "", 1 << 20, 0, 0, true));
         assertEquals(MoveChooser.NONE, chooser().urgency(set(1, 2, 3)));
         leaving.add(new NodeId(1));
         assertNull(chooser().choose(set(1, 2, 3), 1));
@@ -154,7 +195,16 @@ class MoveChooserTest {
                     long free = (sizes[n] - used[n]) * Candidate.FREE_BYTES_MIN;
                     long total = sizes[n] * Candidate.FREE_BYTES_MIN;
                     var id = new NodeId(n + 1);
-                    nodes.add(new Candidate(id, "r" + n % 3, "", free, total, 0, true));
+                    nodes.add(
+                            new Candidate(
+                                    id,
+                                    "node" + id.value(),
+                                    "r" + n % 3,
+                                    "",
+                                    free,
+                                    total,
+                                    0,
+                                    true));
                 }
                 ReplicaSet now = chunks.get(i);
                 if (chooser().urgency(now) == MoveChooser.FILL) {

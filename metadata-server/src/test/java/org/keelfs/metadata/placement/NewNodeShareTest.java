@@ -36,6 +36,7 @@ class NewNodeShareTest {
                         i ->
                                 new Candidate(
                                         new NodeId(i + 1),
+                                        "node" + (i + 1),
                                         "",
                                         "",
                                         (DISK - used[i]) * unit,

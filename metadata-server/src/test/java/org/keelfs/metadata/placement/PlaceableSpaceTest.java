@@ -37,7 +37,14 @@ final class PlaceableSpaceTest {
             var id = new NodeId(nodes.size() + 1);
             nodes.add(
                     new Candidate(
-                            id, word.substring(0, 1), "", bytes, bytes, 0, !word.endsWith("-")));
+                            id,
+                            "node" + id.value(),
+                            word.substring(0, 1),
+                            "",
+                            bytes,
+                            bytes,
+                            0,
+                            !word.endsWith("-")));
         }
         long promised = PlaceableSpace.bytes(nodes, draining, 3);
         long placed = fill(nodes, draining);
@@ -60,6 +67,13 @@ final class PlaceableSpaceTest {
 
     private static Candidate withChunk(Candidate c) {
         return new Candidate(
-                c.node(), c.rack(), "", c.freeBytes() - CHUNK_BYTES, c.totalBytes(), 0, true);
+                c.node(),
+                c.name(),
+                c.rack(),
+                "",
+                c.freeBytes() - CHUNK_BYTES,
+                c.totalBytes(),
+                0,
+                true);
     }
 }

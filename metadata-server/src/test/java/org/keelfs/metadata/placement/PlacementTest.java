@@ -18,11 +18,11 @@ class PlacementTest {
     private static final long ROOM = 1L << 40;
 
     private static Candidate node(int id, String rack, long freeBytes, long load, boolean alive) {
-        return new Candidate(new NodeId(id), rack, "", freeBytes, 0, load, alive);
+        return new Candidate(new NodeId(id), "node" + id, rack, "", freeBytes, 0, load, alive);
     }
 
     private static Candidate disk(int id, String rack, String hostname) {
-        return new Candidate(new NodeId(id), rack, hostname, ROOM, 0, 0, true);
+        return new Candidate(new NodeId(id), "node" + id, rack, hostname, ROOM, 0, 0, true);
     }
 
     private static Candidate node(int id, String rack) {

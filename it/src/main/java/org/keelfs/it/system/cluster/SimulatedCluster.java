@@ -26,6 +26,7 @@ import org.keelfs.config.ConfigFile;
 import org.keelfs.it.system.host.Choices;
 import org.keelfs.it.system.host.Journal;
 import org.keelfs.it.system.host.SeededScheduler;
+import org.keelfs.it.system.host.VirtualDisk;
 import org.keelfs.it.system.host.VirtualHost;
 import org.keelfs.it.system.host.VirtualProcess;
 import org.keelfs.it.system.host.VirtualTime;
@@ -173,24 +174,51 @@ public final class SimulatedCluster {
 
     /** Configures another storage node, which joins the cluster when it is started. */
     public ServerHost addNode() {
+        return addNode(Map.of());
+    }
+
+    /**
+     * Configures another store with the certificate of an existing node. It claims a rack and a
+     * host of its own, and a disk that is much larger than the others.
+     *
+     * @param newestId the number of the newest store of that name
+     */
+    public ServerHost addLyingStore(String name, int newestId) {
+        Path pki = files.directory().resolve("pki");
+        ServerHost store =
+                addNode(
+                        Map.of(
+                                "name", name,
+                                "cert", pki.resolve(name + ".crt").toString(),
+                                "key", pki.resolve(name + ".key").toString(),
+                                "rack", "invented" + newestId,
+                                "new-store", Integer.toString(newestId)));
+        store.host().disk().setTotalBytes(100 * VirtualDisk.PLENTY_BYTES);
+        store.host().disk().setFreeBytes(100 * VirtualDisk.PLENTY_BYTES);
+        return store;
+    }
+
+    private ServerHost addNode(Map<String, String> overrides) {
         int number = nodes.size() + 1;
         String name = "node" + number;
         var settings =
-                Map.of(
-                        "name",
-                        name,
-                        "hostname",
-                        name,
-                        "data-dir",
-                        files.data(name).toString(),
-                        "port",
-                        "800" + number,
-                        "metadata-port",
-                        "7001",
-                        "metrics-port",
-                        "-1",
-                        "segment",
-                        "16M");
+                new TreeMap<>(
+                        Map.of(
+                                "name",
+                                name,
+                                "hostname",
+                                name,
+                                "data-dir",
+                                files.data(name).toString(),
+                                "port",
+                                "800" + number,
+                                "metadata-port",
+                                "7001",
+                                "metrics-port",
+                                "-1",
+                                "segment",
+                                "16M"));
+        settings.putAll(overrides);
         nodes.add(
                 ServerHost.ofNode(
                         newHost(name),

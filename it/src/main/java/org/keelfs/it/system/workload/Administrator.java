@@ -10,6 +10,7 @@ import java.util.Objects;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.function.Predicate;
+import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.it.system.cluster.FaultInjector;
@@ -50,8 +51,16 @@ public final class Administrator {
         REPLICAS,
 
         /** Gives a private volume a new key. */
-        REKEY
+        REKEY,
+
+        /** The holder of a node's certificate starts another store, with a false rack and size. */
+        LYING_NODE
     }
+
+    private static final Pattern LISTED_STORE =
+            Pattern.compile("\"id\" *: *(\\d+),\\s*\"name\" *: *\"(\\w+)\"");
+
+    private static final int STORES_MAX = 6;
 
     /** A listing that must satisfy a condition at the end of the run. */
     private record Expectation(String listing, Predicate<String> holds) {}
@@ -122,7 +131,9 @@ public final class Administrator {
 
     /** Whether this seed's tasks move replicas between nodes. */
     public boolean movesChunks() {
-        return tasks.contains(Task.DRAIN) || tasks.contains(Task.REPLICAS);
+        return tasks.contains(Task.DRAIN)
+                || tasks.contains(Task.REPLICAS)
+                || tasks.contains(Task.LYING_NODE);
     }
 
     /** Starts a few of this seed's tasks in the background, unless the last ones still run. */
@@ -172,6 +183,7 @@ public final class Administrator {
             }
             case REKEY -> succeeds("volume rekey " + SimulatedCluster.VOLUME);
             case DRAIN -> drain();
+            case LYING_NODE -> startLyingStore();
             case REPLICAS -> {
                 int replicas = random.nextInt(calm ? 1 : 3, cluster.nodes().size() + 1);
                 cluster.keelfs(
@@ -310,6 +322,17 @@ public final class Administrator {
             cluster.keelfs("node drain " + node);
             VirtualTime.sleep(VirtualTime.between(random, S, 20 * S));
             cluster.keelfs("node drain --stop " + node);
+        }
+    }
+
+    /** Replicas get some time to move there. The final checks look for two on one certificate. */
+    private void startLyingStore() {
+        SimulatedCluster.Finished list = cluster.keelfs("node list --json");
+        List<MatchResult> stores = LISTED_STORE.matcher(list.output()).results().toList();
+        if (stores.size() == cluster.nodes().size() && stores.size() < STORES_MAX) {
+            MatchResult newest = stores.getLast();
+            cluster.addLyingStore(newest.group(2), Integer.parseInt(newest.group(1))).start();
+            VirtualTime.sleep(VirtualTime.between(random, S, 30 * S));
         }
     }
 
