@@ -27,6 +27,9 @@ final class LeaseSession {
     long recallsSentNs;
     boolean reclaiming;
 
+    /** Whether the session is below the role root, and so is not trusted to report its progress. */
+    boolean limited;
+
     /** Since when other sessions need file locks of this one; null: they need none. */
     @Nullable Long wantedNs;
 

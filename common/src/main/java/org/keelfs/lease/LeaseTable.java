@@ -2,9 +2,9 @@ package org.keelfs.lease;
 
 import java.util.Comparator;
 import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -29,12 +29,14 @@ public final class LeaseTable {
     /** Files that a mount flushes together on a slow link. */
     private static final int EXCUSED_RECALLS_MAX = 16;
 
+    /** Progress excuses a limited session only for this long after its oldest recall. */
+    public static final long LIMITED_RECALL_NS_MAX = 120_000_000_000L;
+
     private final LeaseTableConfig config;
     private final Map<SessionId, LeaseSession> sessions = new LinkedHashMap<>();
     private final LeaseQueues queues;
     private final LongSupplier lastEpoch;
     private long lastOrder;
-    private final Set<SessionId> limited = new LinkedHashSet<>();
     private long restartedNs;
     private long lastEviction;
 
@@ -76,11 +78,12 @@ public final class LeaseTable {
     }
 
     /**
-     * Gives a session of {@link #onRestart} only one term to reclaim. It is below the role root,
-     * and could prolong each failover.
+     * Marks a session as below the role root, so that it cannot hold up the others for long. It
+     * gets only one term to reclaim its leases after a restart, and cannot extend a recall beyond
+     * {@link #LIMITED_RECALL_NS_MAX} by returning other leases.
      */
-    public void limitReclaim(SessionId session) {
-        limited.add(session);
+    public void limit(SessionId session) {
+        Objects.requireNonNull(sessions.get(session)).limited = true;
     }
 
     /**
@@ -210,7 +213,7 @@ public final class LeaseTable {
     public void onLocksReturned(InodeId id, long nowNs) {
         HeldLease lease = queues.onLocksOf(id);
         if (lease != null) {
-            noteProgress(lease.session, nowNs);
+            noteReturn(lease, nowNs);
             queues.dropLocks(lease);
         }
     }
@@ -421,7 +424,7 @@ public final class LeaseTable {
         if (lease.generation != how.generation()) {
             return lease.state();
         }
-        noteProgress(s, nowNs);
+        noteReturn(lease, nowNs);
         HeldLease left = queues.giveBack(lease, how);
         LeaseState state = left == null ? LeaseState.none(id) : left.state();
         queues.settle(nowNs, out);
@@ -503,6 +506,19 @@ public final class LeaseTable {
     /** Whether so many recalled leases are not returned that no call may ask for further ones. */
     public boolean isFull() {
         return queues.isFull();
+    }
+
+    /**
+     * A limited session could keep one lease for ever by returning others, whether it takes these
+     * for the purpose or has collected many recalls and answers them slowly.
+     */
+    private void noteReturn(HeldLease lease, long nowNs) {
+        LeaseSession session = lease.session;
+        if (!session.limited
+                || (lease.recallKeep != null
+                        && nowNs - session.oldestRecallNs() < LIMITED_RECALL_NS_MAX)) {
+            noteProgress(session, nowNs);
+        }
     }
 
     /** In a full table, progress does not excuse a session that keeps many recalled leases. */
@@ -691,9 +707,7 @@ public final class LeaseTable {
      */
     private long reclaimDeadlineNs(LeaseSession session) {
         return Math.min(
-                restartedNs
-                        + (limited.contains(session.id) ? 1 : RECLAIM_TERMS_MAX)
-                                * session.silenceNs,
+                restartedNs + (session.limited ? 1 : RECLAIM_TERMS_MAX) * session.silenceNs,
                 session.heardNs + session.silenceNs);
     }
 

@@ -14,6 +14,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
+import java.util.SplittableRandom;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 import org.keelfs.model.InodeId;
@@ -93,6 +96,88 @@ class LeaseTableTest {
 
     private void assertEffects(String... effects) {
         assertEquals(Arrays.asList(effects), out.take());
+    }
+
+    @Nested
+    class LimitedSessions {
+        private static final int OTHERS = 100_000;
+
+        /** With the default lease term. */
+        @BeforeEach
+        void openBoth() {
+            table =
+                    new LeaseTable(
+                            new LeaseTableConfig(
+                                    10 * SECOND,
+                                    2 * SECOND,
+                                    30 * SECOND,
+                                    600 * SECOND,
+                                    5 * SECOND,
+                                    4 * OTHERS,
+                                    4 * OTHERS),
+                            100,
+                            () -> 0);
+            open(A, B);
+            table.limit(A);
+        }
+
+        private InodeId other(int number) {
+            return new InodeId(1_000 + number);
+        }
+
+        private void request(SessionId session, LeaseNeed need) {
+            table.onRequest(++token, session, List.of(need), now, out);
+        }
+
+        private void release(SessionId session, InodeId inode) {
+            long generation = table.held(session, inode).generation();
+            var _ = table.onReturn(session, inode, generation, LeaseMode.NONE, now, out);
+        }
+
+        private void pass(long ns) {
+            now += ns;
+            boolean _ = table.onRenew(A, token, true, now, out);
+            assertTrue(table.onRenew(B, 0, true, now, out));
+            table.onTick(now, out);
+        }
+
+        @Test
+        void noCallsKeepARecalledLeaseForThreeMinutes() {
+            for (int seed = 0; seed < 200; seed++) {
+                openBoth();
+                out.evictions.clear();
+                var random = new SplittableRandom(seed);
+                request(A, LeaseNeed.read(DIRECTORY));
+                request(B, LeaseNeed.write(DIRECTORY));
+                long recalledNs = now;
+                for (int step = 0; out.evictions.isEmpty(); step++) {
+                    assertTrue(now - recalledNs < 180 * SECOND, "seed " + seed);
+                    request(A, LeaseNeed.read(other(step)));
+                    if (random.nextBoolean()) {
+                        request(B, LeaseNeed.write(other(step)));
+                    }
+                    release(A, other(step));
+                    pass(random.nextLong(10 * SECOND));
+                }
+                assertEquals(List.of(A), out.evictions);
+            }
+        }
+
+        /** A thousand returns each second take longer than a session without progress gets. */
+        @Test
+        void anHonestMountHasTheTimeToReturnManyLeases() {
+            IntStream.range(0, OTHERS).forEach(i -> request(A, LeaseNeed.read(other(i))));
+            IntStream.range(0, OTHERS).forEach(i -> request(B, LeaseNeed.write(other(i))));
+            for (int i = 0; i < OTHERS; i++) {
+                release(A, other(i));
+                if (i % 5_000 == 0) {
+                    pass(5 * SECOND);
+                    out.log.clear();
+                }
+            }
+            assertEquals(List.of(), out.evictions);
+            assertEquals(2 * OTHERS, out.granted.size());
+        }
     }
 
     @Nested
@@ -453,7 +538,7 @@ class LeaseTableTest {
         @Test
         void renewalsOfALimitedSessionDoNotProlongTheGracePeriod() {
             table.onRestart(Map.of(A, 30 * SECOND, B, 30 * SECOND), now);
-            table.limitReclaim(A);
+            table.limit(A);
             assertTrue(table.onRenew(A, 0, false, now + 30 * SECOND, out));
             assertTrue(table.onRenew(B, 0, false, now + 30 * SECOND, out));
             table.onTick(now + 40 * SECOND, out);

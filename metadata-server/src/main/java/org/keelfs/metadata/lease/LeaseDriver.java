@@ -288,7 +288,7 @@ public final class LeaseDriver implements LeaseEffects {
         table.onRestart(termsNs, clock.nanoTime());
         for (SessionRow row : onRecord) {
             if (row.rights().isLimited()) {
-                table.limitReclaim(row.id());
+                table.limit(row.id());
             }
             if (row.suspension().allowed()) {
                 table.allowSuspension(row.id(), row.suspension().epoch());

@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
+import org.keelfs.lease.LeaseTable;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.session.Sessions.Session;
@@ -20,8 +21,6 @@ import org.keelfs.schema.VolumeRow;
  * executor.
  */
 public final class RecallExcuses {
-    /** A session below the role root may lie about its progress. */
-    private static final long LIMITED_NS_MAX = 120_000_000_000L;
 
     /** Of a longer file, any silent or full node may have a chunk. */
     private static final int CHUNKS_MAX = 256;
@@ -46,7 +45,9 @@ public final class RecallExcuses {
 
     /** See {@link org.keelfs.lease.LeaseEffects#excuses}. */
     boolean hold(Session session, InodeId inode, boolean progressed, long waitedNs) {
-        boolean trusted = !session.rights().isLimited() || waitedNs < LIMITED_NS_MAX;
+        // A session below the role root may lie about its progress.
+        boolean trusted =
+                !session.rights().isLimited() || waitedNs < LeaseTable.LIMITED_RECALL_NS_MAX;
         if (isLogStalled() || (trusted && disk.holdsBack(session.id()))) {
             return true; // Its queue must precede the return.
         }

@@ -276,6 +276,9 @@ public final class SessionService {
     private void onOpened(RpcRequest rpc, OpenSessionTransaction.NewSession opened) {
         SessionId id = opened.session().id();
         leases.open(id);
+        if (opened.session().rights().isLimited()) {
+            leases.table().limit(id);
+        }
         Session session = sessions.add(opened.session());
         sessions.release(session.subject());
         SessionRights present = rightsOf(rpc, opened.volume());
