@@ -2,10 +2,10 @@ package org.keelfs.namespace;
 
 /** Names for the permission bits of st_mode and the masks of access(2). */
 public final class Modes {
-    static final int SETUID = 04000;
+    public static final int SETUID = 04000;
     public static final int SETGID = 02000;
     static final int STICKY = 01000;
-    static final int GROUP_EXECUTE = 0010;
+    public static final int GROUP_EXECUTE = 0010;
     static final int ALL = 07777;
     static final int PERMISSIONS = 0777;
 

@@ -9,6 +9,10 @@ public final class OpenFlags {
     public static final int READ_ONLY = 0;
     public static final int WRITE_ONLY = 1;
     public static final int READ_WRITE = 2;
+
+    /** __FMODE_EXEC of linux/fs.h: execve(2) opens the file. */
+    public static final int EXECUTE = 0x20;
+
     public static final int EXCLUSIVE = 0x80;
     public static final int TRUNCATE = 0x200;
     public static final int APPEND = 0x400;

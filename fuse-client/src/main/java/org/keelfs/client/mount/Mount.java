@@ -20,6 +20,7 @@ import org.keelfs.client.kernel.RootedKernelCache;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.rights.IdMappedFileSystem;
 import org.keelfs.client.rights.NfsExportedFileSystem;
+import org.keelfs.client.rights.NoSetuidInSnapshots;
 import org.keelfs.client.rights.SambaSharedFileSystem;
 import org.keelfs.client.vfs.Vfs;
 import org.keelfs.fuse.FuseMount;
@@ -145,7 +146,8 @@ public final class Mount {
         MountIdentity.disown(stateDir);
     }
 
-    private static FileSystem forKernel(FileSystem files, FuseMount mount, Vfs vfs) {
+    private static FileSystem forKernel(FileSystem subtree, FuseMount mount, Vfs vfs) {
+        FileSystem files = new NoSetuidInSnapshots(subtree);
         if (files.rights().isPerson()) {
             return new IdMappedFileSystem(
                     files, Host.ownId("unix:uid"), Host.ownId("unix:gid"), mount.cache());

@@ -33,9 +33,6 @@ public final class CheckedFileSystem extends ForwardingFileSystem {
     private static final Name DOT = Name.of(".");
     private static final Name DOT_DOT = Name.of("..");
 
-    /** __FMODE_EXEC of linux/fs.h: execve(2) opens the file. */
-    private static final int OPEN_TO_EXECUTE = 0x20;
-
     private final Vfs vfs;
     private final MetadataSession session;
     private final InodePermissions permissions;
@@ -113,7 +110,7 @@ public final class CheckedFileSystem extends ForwardingFileSystem {
     }
 
     private static int maskOf(int flags) {
-        if ((flags & OPEN_TO_EXECUTE) != 0) {
+        if ((flags & OpenFlags.EXECUTE) != 0) {
             return Modes.EXECUTE;
         }
         boolean reads = (flags & OpenFlags.ACCESS_MASK) != OpenFlags.WRITE_ONLY;

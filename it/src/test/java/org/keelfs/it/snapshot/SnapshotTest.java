@@ -121,6 +121,23 @@ cd $OTHER; diff -r $TWINS/second .snapshots/second/tree; [ $(getfattr --only-val
     }
 
     @Test
+    void runsNoPrivilegedProgram() {
+        sh(
+"""
+mkdir -m 755 bin; cd bin; for name in plain setuid setgid capable; do cp /usr/bin/id $name; done
+chmod u+s setuid; chmod g+s setgid; setfattr -n security.capability -v 0x0100000200200000000000000000000000000000 capable
+""");
+        host.create("first");
+        sh(
+"""
+as_user() { setpriv --reuid 1234 --regid 1234 --clear-groups "$@"; }
+cd $OTHER/bin; as_user ./setuid >/dev/null
+cd ../.snapshots/first/bin; [ $(as_user ./plain -u) = 1234 ]; [ $(stat -c %a setuid) = 4755 ]; cmp setuid plain
+for name in setuid setgid capable; do fails 'Permission denied' as_user ./$name; done
+""");
+    }
+
+    @Test
     void isReadOnly() {
         sh("mkdir kept; echo x >kept/file");
         host.create("now");
