@@ -2,6 +2,7 @@ package org.keelfs.client.mount;
 
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneOffset;
@@ -53,6 +54,11 @@ final class LostAndFound {
 
     private static final int FILE_MODE = 0600;
 
+    /** With an ACL, the group's bit is that of the mask, and so covers named users too. */
+    private static final int WRITABLE_BY_OTHERS = 0022;
+
+    private static final int NAME_ATTEMPTS = 4;
+
     /** Files that are lost within this time share a directory. */
     private static final Duration TOGETHER = Duration.ofSeconds(10);
 
@@ -74,10 +80,14 @@ final class LostAndFound {
     private final FileSystem files;
     private final LostFiles lost;
     private final KernelCache kernel;
+    private final SecureRandom random = new SecureRandom();
     private final Thread thread = Thread.ofVirtual().name("keelfs-lost").unstarted(this::run);
 
     /** The time in the name of the latest directory. Confined to the thread. */
     private Instant evicted = Instant.EPOCH;
+
+    /** Kept while it works, so that the files share a directory. Confined to the thread. */
+    private int suffix = random.nextInt();
 
     /** A directory and its path for the log. */
     private record Place(InodeId inode, String path) {}
@@ -229,21 +239,38 @@ final class LostAndFound {
         if (!rights.isLimited()) {
             return name;
         }
-        int uid =
-                rights.isPerson() ? rights.uids().ranges().getFirst().first() : call.caller().uid();
+        int uid = uidOf(call);
         return files.getAttributes(call, top).attributes().uid() == uid
                 ? name
                 : name + "-" + Integer.toUnsignedString(uid);
     }
 
-    /** Finds or makes a directory. */
-    private Place directory(Call call, Place parent, String text) {
-        Name name = Name.of(text);
+    private int uidOf(Call call) {
+        SessionRights rights = files.rights();
+        return rights.isPerson() ? rights.uids().ranges().getFirst().first() : call.caller().uid();
+    }
+
+    /**
+     * Finds or makes a directory that only the caller may change. Another user may have taken the
+     * name in advance, in order to see or replace the files. The name then gets a random suffix.
+     */
+    private Place directory(Call call, Place parent, String wanted) {
+        for (int attempt = 0; attempt < NAME_ATTEMPTS; attempt++) {
+            suffix = attempt < 2 ? suffix : random.nextInt();
+            String name = attempt == 0 ? wanted : "%s-%08x".formatted(wanted, suffix);
+            Attributes found = findOrMakeDirectory(call, parent, Name.of(name));
+            if (found.isDirectory()
+                    && found.uid() == uidOf(call)
+                    && (found.mode() & WRITABLE_BY_OTHERS) == 0) {
+                return new Place(found.inode(), parent.path + "/" + name);
+            }
+        }
+        throw new FsException(Errno.EEXIST, "other users own " + wanted + " and similar names");
+    }
+
+    private Attributes findOrMakeDirectory(Call call, Place parent, Name name) {
         try {
-            Attributes found =
-                    new Volume(files, call).findOrMakeDirectory(parent.inode, name, DIRECTORY_MODE);
-            FsException.require(found.isDirectory(), Errno.ENOTDIR, text + " is not a directory");
-            return new Place(found.inode(), parent.path + "/" + text);
+            return new Volume(files, call).findOrMakeDirectory(parent.inode, name, DIRECTORY_MODE);
         } finally {
             tellKernel(parent.inode, name);
         }

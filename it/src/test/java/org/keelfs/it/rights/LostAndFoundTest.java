@@ -45,6 +45,8 @@ final class LostAndFoundTest {
     mkdir -m 755 root/home; install -d -o 1001 root/home/{own,own/deep}; install -d -m 1777 root/shared
     echo old | tee root/home/own/deep/a root/shared/{b,foreign} >/dev/null
     chown 1001 root/home/own/deep/a; chown 2500 root/shared/foreign; chmod 666 root/shared/*
+    # Other users have taken the names in advance.
+    install -d -m 777 -o 2500 root/shared/lost+found-1500; install -d -m 777 -o 1001 root/home/own/lost+found
     sync root/home/own/deep/a root/shared/*
     hold 1001 host/home/own/deep/a 1; hold 1001 host/shared/foreign 2; hold 1 person/shared/b 3; hold 1 private/secret-name 4
 
@@ -52,9 +54,9 @@ final class LostAndFoundTest {
     keelfs group leave team alice --dir "$RUN" >/dev/null
     await '[ $(cat host.log person.log private.log | grep -cE "are kept in|cannot be kept") = 4 ]'
     grep -o '/shared/foreign cannot be kept.*' host.log
-    (cd root; find . -path '*lost+found*' -printf '%p %m %U\\n' | sed -E 's|/[^/]*Z|/TIME|; s|/[0-9]+-|/N-|' | sort)
-    as 1001 sh -c 'cat host/home/own/lost+found/*/*'
-    alice sh -c 'cat person/shared/lost+found-1500/*/* private/lost+found/*/*-secret-name private/secret-name'
+    (cd root; find . -path '*lost+found*' -printf '%p %m %U\\n' | sed -E 's|/[^/]*Z|/TIME|; s|/[0-9]+-|/N-|; s|-[0-9a-f]{8}|-X|' | LC_ALL=C sort)
+    as 1001 sh -c 'cat host/home/own/lost+found-*/*/*'
+    alice sh -c 'cat person/shared/lost+found-1500-*/*/* private/lost+found/*/*-secret-name private/secret-name'
     alice sh -c 'getfattr -d private/lost+found/*/*' | grep ^user
     if grep -rla secret-name "$RUN"/data/metadata1 "$RUN"/log; then exit 1; fi
     # These logs have warnings.
@@ -63,12 +65,14 @@ final class LostAndFoundTest {
             assertEquals(
                     """
     /shared/foreign cannot be kept: this host may not act as the owner of the file
-    ./home/own/lost+found 700 1001
-    ./home/own/lost+found/TIME 700 1001
-    ./home/own/lost+found/TIME/N-a 600 1001
-    ./shared/lost+found-1500 700 1500
-    ./shared/lost+found-1500/TIME 700 1500
-    ./shared/lost+found-1500/TIME/N-b 600 1500
+    ./home/own/lost+found 777 1001
+    ./home/own/lost+found-X 700 1001
+    ./home/own/lost+found-X/TIME 700 1001
+    ./home/own/lost+found-X/TIME/N-a 600 1001
+    ./shared/lost+found-1500 777 2500
+    ./shared/lost+found-1500-X 700 1500
+    ./shared/lost+found-1500-X/TIME 700 1500
+    ./shared/lost+found-1500-X/TIME/N-b 600 1500
     new
     new
     new
