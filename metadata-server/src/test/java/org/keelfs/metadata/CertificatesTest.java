@@ -1,5 +1,6 @@
 package org.keelfs.metadata;
 
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -104,6 +105,26 @@ final class CertificatesTest {
         assertThrows(CompletionException.class, () -> open(client(stolen), "main"));
         assertEquals(0, open(server.connect("laptop", Role.CLIENT), "main").getErrno());
         assertNotEquals(0, revoke("admin"), "its own certificate");
+    }
+
+    @Test
+    void aRevocationEndsTheSessionOfAHostThatIsSwitchedOff() throws Exception {
+        assertEquals(0, open(server.connect("laptop", Role.CLIENT), "main").getErrno());
+        assertEquals(0, open(server.connect("desktop", Role.CLIENT), "main").getErrno());
+        server.restart();
+        assertEquals(0, revoke("laptop"));
+        RpcClient admin = server.connect("admin", Role.ADMIN);
+        StatusRequest status = StatusRequest.getDefaultInstance();
+        await().atMost(Duration.ofSeconds(5))
+                .until(
+                        () ->
+                                TestServer.call(
+                                                        admin,
+                                                        RpcMethod.STATUS,
+                                                        status,
+                                                        StatusReply.parser())
+                                                .getSessions()
+                                        == 1);
     }
 
     @Test

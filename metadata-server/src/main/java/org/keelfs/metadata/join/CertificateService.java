@@ -5,8 +5,10 @@ import java.io.IOException;
 import java.security.MessageDigest;
 import java.security.cert.X509Certificate;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
@@ -27,9 +29,13 @@ import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.Rpcs;
+import org.keelfs.schema.CertificateRow;
+import org.keelfs.schema.HostRow;
+import org.keelfs.schema.PersonRow;
 import org.keelfs.schema.RevocationRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.security.tls.PeerIdentity;
+import org.keelfs.security.tls.Role;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.CertificateStatus;
 import org.keelfs.wire.proto.MetadataProto.CertificatesReply;
@@ -274,6 +280,29 @@ public final class CertificateService {
         return new RevokeTransaction(name, Math.clamp(last.getIssuedMs(), nowMs, latestMs));
     }
 
+    /** A session without a connection knows only this hash of its holder. */
+    private static Set<ByteString> subjectsOf(Tables tables, String name) {
+        var accounts = new HashSet<>(Set.of(""));
+        if (tables.authority().certificate(name) instanceof CertificateRow row) {
+            accounts.add(row.account());
+        }
+        if (tables.people().host(name) instanceof HostRow host) {
+            accounts.add(host.account());
+        }
+        for (PersonRow person : tables.people().personsAfter("", Integer.MAX_VALUE)) {
+            if (PeerIdentity.nameOfPerson(person.name()).equals(name)) {
+                accounts.add(person.account());
+            }
+        }
+        var subjects = new HashSet<ByteString>();
+        for (Role role : Role.values()) {
+            for (String account : accounts) {
+                subjects.add(ByteString.fromHex(PeerIdentity.subjectOf(role, name, account)));
+            }
+        }
+        return subjects;
+    }
+
     private void revoke(RpcRequest rpc, RevokeRequest request) {
         String name = request.getName();
         String caller = rpc.peer().commonName();
@@ -288,7 +317,9 @@ public final class CertificateService {
                         .thenApplyAsync(
                                 rows -> {
                                     LOG.warn("'{}' revokes the certificates of '{}'", caller, name);
-                                    sessions.named(name)
+                                    sessions.named(
+                                                    name,
+                                                    log.read(tables -> subjectsOf(tables, name)))
                                             .forEach(
                                                     id ->
                                                             leases.evictNow(

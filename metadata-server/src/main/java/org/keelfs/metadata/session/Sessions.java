@@ -264,10 +264,18 @@ public final class Sessions {
         return session.peers.contains(peer);
     }
 
-    /** The sessions with a connection of this name. */
-    public List<SessionId> named(String commonName) {
+    /**
+     * The sessions of the holders of a name, also those whose host is switched off.
+     *
+     * @param subjects the {@link RpcPeer#subject}s that the name is known to have
+     */
+    public List<SessionId> named(String commonName, Set<ByteString> subjects) {
         return open.values().stream()
-                .filter(s -> s.peers.stream().anyMatch(p -> p.commonName().equals(commonName)))
+                .filter(
+                        s ->
+                                subjects.contains(s.subject)
+                                        || s.peers.stream()
+                                                .anyMatch(p -> p.commonName().equals(commonName)))
                 .map(Session::id)
                 .toList();
     }
