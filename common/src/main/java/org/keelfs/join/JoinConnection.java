@@ -10,6 +10,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.security.GeneralSecurityException;
+import java.security.cert.Certificate;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import javax.net.ssl.SSLContext;
@@ -97,6 +98,12 @@ public final class JoinConnection implements AutoCloseable {
     /** Address of this host as the other side reaches it. */
     public InetAddress ownAddress() {
         return socket.getLocalAddress();
+    }
+
+    /** The certificate of the server's authority, which has the fingerprint in the token. */
+    public X509Certificate authority() throws IOException {
+        Certificate[] chain = socket.getSession().getPeerCertificates();
+        return (X509Certificate) chain[chain.length - 1];
     }
 
     /** Sends the message of this side. */

@@ -12,6 +12,12 @@ package org.keelfs.schema;
  */
 public record CertificateRow(
         String name, String role, long issuedMs, long untilMs, byte[] keyHash, String account) {
+    /** The same certificate, if it is not valid beyond this time in milliseconds since 1970. */
+    public CertificateRow expiredAt(long timeMs) {
+        return new CertificateRow(
+                name, role, issuedMs, Math.min(untilMs, timeMs), keyHash, account);
+    }
+
     /** Whether this certificate replaces or renews another one of its name. */
     public boolean isLaterThan(CertificateRow other) {
         return issuedMs == other.issuedMs ? untilMs > other.untilMs : issuedMs > other.issuedMs;

@@ -9,6 +9,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.backup.StoreRestorer;
 import org.keelfs.metadata.raft.RaftSalvage;
 import org.keelfs.metadata.restore.Holds;
+import org.keelfs.metadata.restore.ReplaceSecretsTransaction;
 import org.keelfs.metadata.restore.RestoreTransaction;
 import org.keelfs.metadata.store.RocksStore;
 import org.keelfs.metadata.store.StoreBudget;
@@ -19,7 +20,11 @@ import org.keelfs.security.capability.CapabilityKeys;
 public final class DatabaseRestorer implements StoreRestorer {
     @Override
     public Restored restore(
-            Path directory, @Nullable Path survivor, Set<String> revoked, boolean accept)
+            Path directory,
+            @Nullable Path survivor,
+            Set<String> revoked,
+            boolean accept,
+            byte @Nullable [] newBackupKey)
             throws IOException {
         if (!RocksStore.exists(directory)) {
             throw new IOException("it has no database");
@@ -39,8 +44,16 @@ public final class DatabaseRestorer implements StoreRestorer {
                             new RestoreTransaction(
                                             revoked, next, System.currentTimeMillis(), accept)
                                     ::apply);
+            LockedOut lockedOut =
+                    newBackupKey == null
+                            ? null
+                            : store.change(
+                                    new ReplaceSecretsTransaction(
+                                                    ByteString.copyFrom(newBackupKey),
+                                                    System.currentTimeMillis())
+                                            ::apply);
             store.sync();
-            return new Restored(untilMs, Holds.inexact(store.read(Holds::state)));
+            return new Restored(untilMs, Holds.inexact(store.read(Holds::state)), lockedOut);
         }
     }
 }

@@ -122,23 +122,87 @@ public final class CertificateAuthority {
                     directory.resolve("ca.crt").toString(), null, "there is an authority already");
         }
         Files.createDirectories(directory);
+        var named = new X500NameBuilder().addRDN(BCStyle.O, "Keelfs");
+        if (!cluster.isEmpty()) {
+            named.addRDN(BCStyle.OU, cluster);
+        }
+        named.addRDN(BCStyle.CN, "Keelfs CA " + Long.toHexString(new SecureRandom().nextLong()));
+        var created =
+                generate(directory, named.build(), Instant.now().minus(PeerIdentity.BACKDATED));
+        created.save();
+        return created;
+    }
+
+    /**
+     * Makes an authority that {@link #replaces} another one, with a new key. Nothing of it is in
+     * the directory before {@link #save}.
+     */
+    public static CertificateAuthority successor(Path directory, X509Certificate previous)
+            throws IOException {
+        Instant from = Instant.now().minus(PeerIdentity.BACKDATED);
+        Instant earliest = previous.getNotBefore().toInstant().plusSeconds(1);
+        return generate(
+                directory,
+                X500Name.getInstance(previous.getSubjectX500Principal().getEncoded()),
+                from.isBefore(earliest) ? earliest : from);
+    }
+
+    /**
+     * Whether one authority is a later one of the same cluster. The subject has 64 random bits, and
+     * so identifies the cluster. It proves nothing: anybody can make a certificate with that
+     * subject.
+     */
+    public static boolean replaces(X509Certificate later, X509Certificate earlier) {
+        return later.getSubjectX500Principal().equals(earlier.getSubjectX500Principal())
+                && later.getNotBefore().toInstant().isAfter(earlier.getNotBefore().toInstant());
+    }
+
+    /**
+     * Whether a certificate names this cluster's authority as its issuer, but has another key's
+     * signature.
+     */
+    public static boolean isOutdated(X509Certificate issued, X509Certificate authority) {
+        if (!issued.getIssuerX500Principal().equals(authority.getSubjectX500Principal())) {
+            return false;
+        }
+        try {
+            issued.verify(authority.getPublicKey());
+            return false;
+        } catch (GeneralSecurityException _) {
+            return true;
+        }
+    }
+
+    /** What a certificate says about its holder. The signature is not checked. */
+    public static PeerIdentity claimedHolder(X509Certificate issued) throws IOException {
+        try {
+            return PeerIdentity.of(issued);
+        } catch (GeneralSecurityException e) {
+            throw new IOException("a certificate names no holder", e);
+        }
+    }
+
+    /** Writes the key and then the certificate into the directory, over those of a predecessor. */
+    public void save() throws IOException {
+        write(directory, AUTHORITY, certificate, key);
+    }
+
+    /** Whether {@link #save} writes the certificate to this file. */
+    public boolean isOwnFile(Path file) throws IOException {
+        Path own = directory.resolve(AUTHORITY + ".crt");
+        return Files.exists(own) && Files.exists(file) && Files.isSameFile(own, file);
+    }
+
+    private static CertificateAuthority generate(Path directory, X500Name subject, Instant from)
+            throws IOException {
         try {
             KeyPair pair = KeyRequest.keyPair();
-            var random = new SecureRandom();
-            var named = new X500NameBuilder().addRDN(BCStyle.O, "Keelfs");
-            if (!cluster.isEmpty()) {
-                named.addRDN(BCStyle.OU, cluster);
-            }
-            var subject =
-                    named.addRDN(BCStyle.CN, "Keelfs CA " + Long.toHexString(random.nextLong()))
-                            .build();
-            Instant now = Instant.now();
             var builder =
                     new JcaX509v3CertificateBuilder(
                             subject,
-                            new BigInteger(SERIAL_BITS, random),
-                            Date.from(now.minus(PeerIdentity.BACKDATED)),
-                            Date.from(now.plus(AUTHORITY_VALIDITY)),
+                            new BigInteger(SERIAL_BITS, new SecureRandom()),
+                            Date.from(from),
+                            Date.from(Instant.now().plus(AUTHORITY_VALIDITY)),
                             subject,
                             pair.getPublic());
             var extensions = new JcaX509ExtensionUtils();
@@ -152,7 +216,6 @@ public final class CertificateAuthority {
                     false,
                     extensions.createSubjectKeyIdentifier(pair.getPublic()));
             X509Certificate certificate = sign(builder, pair.getPrivate());
-            write(directory, AUTHORITY, certificate, pair.getPrivate());
             return new CertificateAuthority(directory, certificate, pair.getPrivate());
         } catch (GeneralSecurityException | OperatorCreationException | CertIOException e) {
             throw new IOException("cannot make a certificate authority: " + e.getMessage(), e);
@@ -241,6 +304,11 @@ public final class CertificateAuthority {
 
     /** The same for a holder that may have an account. Its fingerprint is ignored. */
     public X509Certificate certify(PeerIdentity holder, byte[] request) throws IOException {
+        return certify(holder, KeyRequest.publicKeyOf(request));
+    }
+
+    /** The same for a key that is known to be the holder's. */
+    public X509Certificate certify(PeerIdentity holder, PublicKey publicKey) throws IOException {
         if (holder.role() != Role.PERSON) {
             requireUsable(holder.commonName());
         }
@@ -256,13 +324,13 @@ public final class CertificateAuthority {
                 holder.commonName(),
                 holder.role(),
                 new GeneralNames(names.toArray(GeneralName[]::new)),
-                KeyRequest.publicKeyOf(request));
+                publicKey);
     }
 
-    /** Keeps the certificate of a new name as NAME.crt. A file that exists stays. */
+    /** Keeps a certificate as NAME.crt, unless that file has one of this authority. */
     public void keep(X509Certificate issued) throws IOException {
         String name = holderOf(issued).commonName();
-        if (!isIssued(name)) {
+        if (issued(name) == null) {
             PemFile.write(directory.resolve(name + ".crt"), issued);
         }
     }
@@ -350,11 +418,13 @@ public final class CertificateAuthority {
         return isUsable(name) && Files.exists(directory.resolve(name + ".crt"));
     }
 
-    /** The last certificate of this name. Null: the directory has none. */
+    /** The last certificate of this name. Null: the directory has none, or an outdated one. */
     public @Nullable X509Certificate issued(String name) throws IOException {
-        return isIssued(name)
-                ? TlsIdentity.readCertificate(directory.resolve(name + ".crt"))
-                : null;
+        if (!isIssued(name)) {
+            return null;
+        }
+        X509Certificate last = TlsIdentity.readCertificate(directory.resolve(name + ".crt"));
+        return isOutdated(last, certificate) ? null : last;
     }
 
     /** The names of all certificates in the directory. */

@@ -3,7 +3,11 @@ package org.keelfs.security.pki;
 import java.io.IOException;
 import java.io.StringWriter;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFileAttributeView;
+import java.nio.file.attribute.UserPrincipal;
 import java.security.PrivateKey;
 import java.security.cert.CertificateEncodingException;
 import java.security.cert.X509Certificate;
@@ -32,6 +36,37 @@ public final class PemFile {
     /** The same for an encoded key, PKCS#8. */
     public static void writeKey(Path file, byte[] key) throws IOException {
         write(file, "PRIVATE KEY", key, "rw-------");
+    }
+
+    /** Like {@link #write}, but a file that exists keeps its owner, such as a server's user. */
+    public static void replace(Path file, X509Certificate certificate) throws IOException {
+        UserPrincipal owner = ownerOf(file);
+        write(file, certificate);
+        giveTo(owner, file);
+    }
+
+    /** The same for a key. */
+    public static void replace(Path file, PrivateKey key) throws IOException {
+        UserPrincipal owner = ownerOf(file);
+        write(file, key);
+        giveTo(owner, file);
+    }
+
+    /**
+     * The directory's owner counts if the file is root's: an interrupted run may have left it so.
+     */
+    private static UserPrincipal ownerOf(Path file) throws IOException {
+        boolean hasOwner = Files.exists(file) && !Files.getAttribute(file, "unix:uid").equals(0);
+        return Files.getOwner(hasOwner ? file : file.toAbsolutePath().resolveSibling(""));
+    }
+
+    private static void giveTo(UserPrincipal owner, Path file) throws IOException {
+        var view =
+                Files.getFileAttributeView(
+                        file, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS);
+        if (!view.getOwner().equals(owner)) {
+            view.setOwner(owner);
+        }
     }
 
     private static void write(Path file, String type, byte[] der, String permissions)

@@ -1,12 +1,10 @@
 package org.keelfs.cli.admin;
 
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.backup.BackupFile;
-import org.keelfs.base.AtomicFile;
 import org.keelfs.base.FsException;
 import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.InstallPaths;
@@ -25,6 +23,10 @@ public final class BackupKeyOption {
             description = "Has the backup key; default: secret/backup.key in DIR.")
     @Nullable Path given;
 
+    /** The description of the option --unencrypted. */
+    static final String UNENCRYPTED =
+            "Accepts a backup without a key, such as one of release 0.1.0. Nothing proves who wrote it.";
+
     private Path file(InstallPaths paths) {
         return given == null ? paths.backupKey() : given;
     }
@@ -40,11 +42,23 @@ public final class BackupKeyOption {
         }
     }
 
-    /** Checks all of a backup, and returns its key. Null: it is not encrypted. */
-    @Nullable BackupKey verify(Path backup, InstallPaths paths) throws IOException {
+    /**
+     * Checks all of a backup, and returns its key, or null if it is not encrypted.
+     *
+     * @param acceptsPlain whether a backup without a key passes
+     * @throws CliException if the key does not fit, or the backup has none
+     */
+    @Nullable BackupKey verify(Path backup, InstallPaths paths, boolean acceptsPlain)
+            throws IOException {
         BackupFile.verify(backup);
         String id = BackupFile.keyId(backup);
         if (id == null) {
+            if (!acceptsPlain) {
+                throw new CliException(
+                        ExitCode.REFUSED,
+                        backup
+                                + " is not encrypted, so anybody could have written it: add --unencrypted if you trust it");
+            }
             return null;
         }
         BackupKey key = read(paths);
@@ -62,22 +76,39 @@ public final class BackupKeyOption {
         return key;
     }
 
+    /** Whether the option is absent, and this host is known to have no key. */
+    boolean isAbsent(InstallPaths paths) {
+        return given == null && Files.notExists(paths.backupKey());
+    }
+
+    /**
+     * Takes the backup's key from the earlier keys of this host, if it is among them. An
+     * interrupted replacement of the authority may have replaced it already.
+     */
+    void findAmongEarlier(Path backup, InstallPaths paths) throws IOException {
+        if (given != null && !given.toAbsolutePath().normalize().equals(paths.backupKey())) {
+            return;
+        }
+        BackupFile.verify(backup);
+        String id = BackupFile.keyId(backup);
+        if (read(paths) instanceof BackupKey present && !present.id().equals(id)) {
+            for (Path earlier : PasswordRotation.earlier(paths.backupKey())) {
+                if (new BackupKey(PasswordFile.read(earlier)).id().equals(id)) {
+                    System.err.println("this backup has an earlier key: " + earlier);
+                    given = earlier;
+                    return;
+                }
+            }
+        }
+    }
+
     /** Makes the named key that of this host. Another one stays beside its file. */
     void install(InstallPaths paths) throws IOException {
-        byte[] text = PasswordFile.read(file(paths));
-        Path own = paths.backupKey();
-        if (!Files.exists(own)) {
-            new ConfigFiles(paths).prepare();
-            AtomicFile.write(own, text, "rw-------");
-        } else if (!new String(Files.readAllBytes(own), StandardCharsets.UTF_8)
-                .strip()
-                .equals(new String(text, StandardCharsets.UTF_8))) {
-            try (var rotation = new PasswordRotation(own)) {
-                AtomicFile.write(rotation.next(), text, "rw-------");
-                System.out.println(
-                        "the key of this backup is in use again; the other one is in "
-                                + rotation.finish());
-            }
+        new ConfigFiles(paths).prepare();
+        if (PasswordRotation.install(paths.backupKey(), PasswordFile.read(file(paths)))
+                instanceof Path other) {
+            System.out.println(
+                    "the key of this backup is in use again; the other one is in " + other);
         }
     }
 }

@@ -9,8 +9,6 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.ZoneOffset;
-import java.time.format.DateTimeFormatter;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -20,6 +18,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.backup.BackupFile;
 import org.keelfs.base.FileTrees;
 import org.keelfs.base.Printable;
+import org.keelfs.cli.host.DataDirectory;
 import org.keelfs.cli.host.ThisHost;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
@@ -51,10 +50,6 @@ final class MetadataBackup implements Callable<Integer> {
     /** A failover ends a backup, and the next leader makes a new one. */
     private static final int ATTEMPTS = 3;
 
-    /** The order of these names is the order of their times. */
-    private static final DateTimeFormatter TIME =
-            DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss.SSS'Z'").withZone(ZoneOffset.UTC);
-
     private static final String UNFINISHED = ".keelfs-backup-";
 
     /** An unfinished file that has not grown for this long is that of a killed command. */
@@ -68,6 +63,9 @@ final class MetadataBackup implements Callable<Integer> {
             description =
                     "Writes nothing: checks that FILE is whole, and that the backup key opens it. Needs no cluster.")
     boolean verifies;
+
+    @Option(names = "--unencrypted", description = "With --verify: " + BackupKeyOption.UNENCRYPTED)
+    boolean unencrypted;
 
     @Parameters(
             arity = "0..1",
@@ -152,15 +150,15 @@ final class MetadataBackup implements Callable<Integer> {
 
     private int verifyOrWrite() throws Exception {
         boolean intoDirectory = Files.isDirectory(target);
-        if (verifies ? intoDirectory || keep != null : key.given != null) {
+        if (verifies ? intoDirectory || keep != null : key.given != null || unencrypted) {
             throw new CliException(
                     ExitCode.USAGE,
                     verifies
                             ? "--verify takes one file: no directory, and no --keep"
-                            : "--key-file needs --verify");
+                            : (unencrypted ? "--unencrypted" : "--key-file") + " needs --verify");
         }
         if (verifies) {
-            var _ = key.verify(target, admin.paths());
+            var _ = key.verify(target, admin.paths(), unencrypted || key.isAbsent(admin.paths()));
             return report(target, null);
         }
         if (keep != null && (keep < 1 || !intoDirectory)) {
@@ -170,7 +168,8 @@ final class MetadataBackup implements Callable<Integer> {
         // A new cluster on this host must not push out the backups of the old one.
         var authority = TlsIdentity.readCertificate(admin.load().ca());
         String prefix = "keelfs-" + PeerIdentity.fingerprintOf(authority).substring(0, 8) + "-";
-        Path file = intoDirectory ? target.resolve(prefix + now() + ".backup") : target;
+        Path file =
+                intoDirectory ? target.resolve(prefix + DataDirectory.now() + ".backup") : target;
         String inexact = write(file);
         if (!inexact.isEmpty()) {
             System.err.println(
@@ -199,11 +198,6 @@ final class MetadataBackup implements Callable<Integer> {
                     verifies ? ", intact" : "");
         }
         return ExitCode.OK;
-    }
-
-    /** The present time, as a part of a file's name. */
-    static String now() {
-        return TIME.format(Instant.now());
     }
 
     /**

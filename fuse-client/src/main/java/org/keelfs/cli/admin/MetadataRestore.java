@@ -1,16 +1,16 @@
 package org.keelfs.cli.admin;
 
 import java.io.IOException;
-import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.ServiceLoader;
 import java.util.Set;
 import java.util.concurrent.Callable;
@@ -18,12 +18,16 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.backup.BackupFile;
 import org.keelfs.backup.StoreRestorer;
 import org.keelfs.base.FileTrees;
+import org.keelfs.base.Printable;
 import org.keelfs.cli.host.ConfigFiles;
+import org.keelfs.cli.host.DataDirectory;
 import org.keelfs.cli.host.InstallPaths;
+import org.keelfs.cli.host.PasswordRotation;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.config.ConfigException;
 import org.keelfs.crypto.BackupKey;
+import org.keelfs.crypto.GeneratedPassword;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -66,27 +70,38 @@ final class MetadataRestore implements Callable<Integer> {
     @Mixin BackupKeyOption keyFile = new BackupKeyOption();
 
     @Option(
-            names = "--unencrypted",
-            description =
-                    "Accepts a backup without a key, such as one of release 0.1.0. Nothing proves who wrote it.")
-    boolean unencrypted;
-
-    @Option(
             names = "--accept",
             description =
                     "The server accepts the restore itself if it is exact. Nodes then delete all data that is newer than the backup.")
     boolean accept;
 
+    @Option(names = "--unencrypted", description = BackupKeyOption.UNENCRYPTED)
+    boolean unencrypted;
+
+    @Option(
+            names = "--new-authority",
+            description =
+                    "After a theft: replaces the certificate authority and all secrets of the metadata servers."
+                            + " Stop all nodes first. Every other host and every user then needs a new token.")
+    boolean newAuthority;
+
     private @Nullable BackupKey key;
 
-    private final List<FileChannel> locks = new ArrayList<>();
-    private final String time = MetadataBackup.now();
+    /** The directories of this host's metadata servers, by their real paths. */
+    private final Map<Path, DataDirectory> locked = new HashMap<>();
+
+    private final String time = DataDirectory.now();
 
     @Override
     public Integer call() throws Exception {
         var files = new ConfigFiles(InstallPaths.of(dir));
         List<String> configured = files.names("metadata");
-        checkSource(configured.isEmpty());
+        checkSource(files, configured);
+        if (newAuthority) {
+            // They would go on trusting the old authority.
+            DataDirectory.requireStopped(
+                    files.servers().stream().filter(each -> !each.isMetadataServer()).toList());
+        }
         String process = configured.isEmpty() ? "metadata1" : configured.getFirst();
         Set<Path> directories = new HashSet<>();
         for (String each : configured) {
@@ -105,22 +120,29 @@ final class MetadataRestore implements Callable<Integer> {
             existing = existing.resolveSibling("");
         }
         try {
-            makePrivate(data);
+            DataDirectory.makePrivate(data);
             directories.add(data.toRealPath());
             for (Path directory : directories) {
-                lock(directory);
+                var opened = DataDirectory.lock(directory, "a metadata server or another restore");
+                locked.put(directory, opened);
+                opened.finishReplacement(time);
             }
             restore(files, process, existing);
         } finally {
-            for (FileChannel lock : locks) {
-                lock.close();
+            for (DataDirectory directory : locked.values()) {
+                directory.close();
             }
         }
         return ExitCode.OK;
     }
 
-    private void checkSource(boolean isNewHost) throws IOException {
-        if (host != null && !isNewHost) {
+    private void checkSource(ConfigFiles files, List<String> configured) throws IOException {
+        boolean isNewHost = configured.isEmpty();
+        // An interrupted restore may have written the configuration already.
+        if (host != null
+                && !isNewHost
+                && !host.equals(
+                        ConfigFiles.setting(files.paths().config(configured.getFirst()), "host"))) {
             throw new CliException(
                     ExitCode.USAGE, "--host is for a new host, and this one has a metadata server");
         }
@@ -128,14 +150,11 @@ final class MetadataRestore implements Callable<Integer> {
             throw new NoSuchFileException(source.toString());
         }
         if (!Files.isDirectory(source)) {
-            key = keyFile.verify(source, InstallPaths.of(dir));
-            if (key == null && !unencrypted) {
-                throw new CliException(
-                        ExitCode.REFUSED,
-                        source
-                                + " is not encrypted, so anybody could have written it: add --unencrypted if you trust it");
+            if (newAuthority) {
+                keyFile.findAmongEarlier(source, files.paths());
             }
-        } else if (!Files.isDirectory(source.resolve(STORE))) {
+            key = keyFile.verify(source, files.paths(), unencrypted);
+        } else if (!DataDirectory.hasDatabase(source)) {
             throw new CliException(
                     ExitCode.USAGE, source + " is not the data-dir of a metadata server");
         } else if (isNewHost) {
@@ -158,30 +177,6 @@ final class MetadataRestore implements Callable<Integer> {
         return Path.of(directory);
     }
 
-    private static void makePrivate(Path directory) throws IOException {
-        if (!Files.isDirectory(directory)) {
-            Files.createDirectories(directory);
-            Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwx------"));
-            FileTrees.sync(directory.resolveSibling(""));
-        }
-    }
-
-    /** Takes the lock that a running server holds. */
-    private void lock(Path directory) throws IOException {
-        FileChannel file =
-                FileChannel.open(
-                        directory.resolve("lock"),
-                        StandardOpenOption.CREATE,
-                        StandardOpenOption.WRITE);
-        locks.add(file);
-        if (file.tryLock() == null) {
-            throw new CliException(
-                    ExitCode.IN_USE,
-                    "a metadata server or another restore uses %s: stop it first"
-                            .formatted(directory));
-        }
-    }
-
     /**
      * Prepares the new database beside the old one, and changes the host only after that.
      *
@@ -192,32 +187,36 @@ final class MetadataRestore implements Callable<Integer> {
         Path unpacked = data.resolve("restore-in-progress");
         FileTrees.delete(unpacked);
         try {
-            makePrivate(unpacked);
+            DataDirectory.makePrivate(unpacked);
             unpack(unpacked);
-            var server = new RestoredHost(files, process, unpacked, host);
+            var server = new RestoredHost(files, process, unpacked, host, newAuthority);
             server.requireNoLeader();
             Set<String> former = server.formerServers();
-            StoreRestorer.Restored restored = prepare(unpacked.resolve(STORE), former);
+            byte[] newBackupKey =
+                    server.distrustsSecrets()
+                            ? GeneratedPassword.random().getBytes(StandardCharsets.US_ASCII)
+                            : null;
+            StoreRestorer.Restored restored =
+                    prepare(unpacked.resolve(STORE), former, newBackupKey);
+            if (newBackupKey != null) {
+                // The key must be durable before any server can encrypt a backup with it.
+                files.prepare();
+                PasswordRotation.install(files.paths().backupKey(), newBackupKey);
+            }
             server.certify(restored.revokedUntilMs());
             for (String other : files.names("metadata")) {
                 if (!other.equals(process)) {
-                    Path directory = dataDirectory(files, other).toAbsolutePath();
-                    setAside(directory);
-                    makePrivate(aside(directory));
-                    server.retire(other, aside(directory));
+                    retire(server, other, dataDirectory(files, other).toAbsolutePath());
                 }
             }
-            setAside(data);
-            Files.move(
-                    unpacked.resolve(STORE), data.resolve(STORE), StandardCopyOption.ATOMIC_MOVE);
-            FileTrees.sync(data);
+            lockedAt(data).replace(unpacked.resolve(STORE), time);
             server.configure();
-            if (key != null) {
+            if (key != null && newBackupKey == null) {
                 keyFile.install(files.paths());
             }
             server.handOver(owned);
             former.remove(server.name());
-            report(server, former, restored.inexact());
+            report(server, former, restored, files.paths());
         } finally {
             FileTrees.delete(unpacked);
         }
@@ -234,7 +233,8 @@ final class MetadataRestore implements Callable<Integer> {
         }
     }
 
-    private StoreRestorer.Restored prepare(Path store, Set<String> former) throws IOException {
+    private StoreRestorer.Restored prepare(
+            Path store, Set<String> former, byte @Nullable [] newBackupKey) throws IOException {
         StoreRestorer restorer =
                 ServiceLoader.load(StoreRestorer.class)
                         .findFirst()
@@ -243,7 +243,11 @@ final class MetadataRestore implements Callable<Integer> {
         try {
             restored =
                     restorer.restore(
-                            store, Files.isDirectory(source) ? source : null, former, accept);
+                            store,
+                            Files.isDirectory(source) ? source : null,
+                            former,
+                            accept,
+                            newBackupKey);
         } catch (IOException | RuntimeException e) {
             throw new IOException(source + " cannot be restored: " + e.getMessage(), e);
         }
@@ -253,29 +257,24 @@ final class MetadataRestore implements Callable<Integer> {
         return restored;
     }
 
-    private Path aside(Path data) {
-        return data.resolve("replaced-" + time);
+    private DataDirectory lockedAt(Path directory) throws IOException {
+        return Objects.requireNonNull(locked.get(directory.toRealPath()));
     }
 
-    /** The database goes first: without its Raft log it would start as that of a single server. */
-    private void setAside(Path data) throws IOException {
-        for (String name : List.of(STORE, "raft")) {
-            if (Files.exists(data.resolve(name))) {
-                makePrivate(aside(data));
-                Files.move(
-                        data.resolve(name),
-                        aside(data).resolve(name),
-                        StandardCopyOption.ATOMIC_MOVE);
-                FileTrees.sync(aside(data));
-                FileTrees.sync(data);
-            }
-        }
-        if (Files.exists(aside(data))) {
-            System.out.println("the replaced database is in " + aside(data));
-        }
+    private void retire(RestoredHost server, String other, Path directory) throws IOException {
+        Path aside =
+                Files.isDirectory(directory)
+                        ? lockedAt(directory).setAside(time)
+                        : directory.resolve("replaced-" + time);
+        DataDirectory.makePrivate(aside);
+        server.retire(other, aside);
     }
 
-    private void report(RestoredHost server, Set<String> others, String inexact) {
+    private void report(
+            RestoredHost server,
+            Set<String> others,
+            StoreRestorer.Restored restored,
+            InstallPaths paths) {
         if (!others.isEmpty()) {
             System.out.println(
                     "revoked, and never to be started again: " + String.join(", ", others));
@@ -283,12 +282,54 @@ final class MetadataRestore implements Callable<Integer> {
         System.out.printf(
                 "%s at %s is restored, as the only metadata server%n",
                 server.name(), server.address());
-        if (!inexact.isEmpty()) {
-            System.out.println("the restore is not exact: " + inexact);
+        if (!restored.inexact().isEmpty()) {
+            System.out.println("the restore is not exact: " + restored.inexact());
         }
+        if (restored.lockedOut() instanceof StoreRestorer.LockedOut lockedOut) {
+            reportNewSecrets(lockedOut, paths);
+        } else if (accept && restored.inexact().isEmpty()) {
+            System.out.println(
+                    "next: start all nodes and this server; keelfs status then says whether the restore needs more");
+        } else {
+            System.out.println(
+                    "next: start it and all nodes, look at the files, then run keelfs fsck --repair");
+        }
+    }
+
+    private void reportNewSecrets(StoreRestorer.LockedOut lockedOut, InstallPaths paths) {
         System.out.println(
-                accept && inexact.isEmpty()
-                        ? "next: start all nodes and this server; keelfs status then says whether the restore needs more"
-                        : "next: start it and all nodes, look at the files, then run keelfs fsck --repair");
+                newAuthority
+                        ? "The cluster has a new certificate authority. No earlier certificate, token or password of a user is valid."
+                        : "The backup is of an earlier certificate authority. The present one stays, and no token or password of a user is valid.");
+        var steps = new ArrayList<String>();
+        steps.add("Start the servers of this host.");
+        steps.add("Change the password of each volume: keelfs volume passwd VOLUME");
+        if (newAuthority) {
+            steps.add(
+                    "For each other host, run keelfs cluster invite with --node, --client or --metadata as it needs, and run the printed command there.");
+        } else {
+            steps.add("Start the storage nodes of the other hosts.");
+        }
+        steps.add("Remove each node of a stolen host: keelfs node remove NODE");
+        steps.add("Look at the files, then accept the restore: keelfs fsck --repair");
+        steps.add(
+                "Keep a copy of the new backup key %s, run keelfs metadata backup, and delete the older backups."
+                        .formatted(paths.backupKey()));
+        if (!lockedOut.users().isEmpty()) {
+            steps.add(
+                    "Give each user a token, with keelfs user passwd USER --volume VOLUME: "
+                            + String.join(", ", lockedOut.users()));
+        }
+        System.out.println("Next steps:");
+        for (int i = 0; i < steps.size(); i++) {
+            System.out.printf("  %d. %s%n", i + 1, steps.get(i));
+        }
+        lockedOut
+                .privateVolumes()
+                .forEach(
+                        (volume, owner) ->
+                                System.out.printf(
+                                        "To open the private volume %s, %s needs a device that is still logged in, the recovery code, or a member's help.%n",
+                                        Printable.of(volume), owner));
     }
 }

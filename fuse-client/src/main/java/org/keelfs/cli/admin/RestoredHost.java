@@ -4,11 +4,13 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.security.cert.X509Certificate;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -46,12 +48,24 @@ final class RestoredHost {
     /** The directory of the authority; null: certificates are issued by hand. */
     private final @Nullable Path authority;
 
+    /** The authority that replaces the present one; null: that one stays. */
+    private final @Nullable CertificateAuthority successor;
+
+    /** Whether the backup was made before this host's authority replaced another one. */
+    private final boolean isOfEarlierAuthority;
+
     /**
      * @param process name of the server's configuration, which a new host does not have yet
      * @param unpacked the files of the backup; only a database if the source is a directory
      * @param address of a new host; null: that of the backup if this host has it, else the default
+     * @param newAuthority whether the certificate authority is replaced
      */
-    RestoredHost(ConfigFiles files, String process, Path unpacked, @Nullable String address)
+    RestoredHost(
+            ConfigFiles files,
+            String process,
+            Path unpacked,
+            @Nullable String address,
+            boolean newAuthority)
             throws IOException {
         this.files = files;
         this.paths = files.paths();
@@ -59,21 +73,33 @@ final class RestoredHost {
         this.unpacked = unpacked;
         boolean isNew = !Files.exists(paths.config(process));
         settings = isNew ? newSettings(address) : ConfigFile.read(paths.config(process));
-        Path theirs = unpacked.resolve(BackupFile.AUTHORITY);
-        if (Files.exists(theirs)
-                && Files.exists(path("ca"))
-                && !TlsIdentity.readCertificate(theirs)
-                        .equals(TlsIdentity.readCertificate(path("ca")))) {
-            throw new CliException(
-                    ExitCode.REFUSED,
-                    "the backup is of another cluster than this host: its authority is not "
-                            + path("ca"));
+        X509Certificate theirs = certificateIn(unpacked.resolve(BackupFile.AUTHORITY));
+        X509Certificate own = certificateIn(path("ca"));
+        if (theirs != null && own != null) {
+            requireSameCluster(theirs, own, newAuthority);
         }
+        isOfEarlierAuthority =
+                theirs != null && own != null && CertificateAuthority.replaces(own, theirs);
         boolean hasKey =
                 !setting("authority").isEmpty()
-                        && (CertificateAuthority.exists(path("authority"))
-                                || Files.exists(unpacked.resolve(BackupFile.AUTHORITY_KEY)));
+                        && (newAuthority
+                                || CertificateAuthority.exists(path("authority"))
+                                || (!isOfEarlierAuthority
+                                        && Files.exists(
+                                                unpacked.resolve(BackupFile.AUTHORITY_KEY))));
         authority = hasKey ? path("authority") : null;
+        X509Certificate latest = theirs == null || isOfEarlierAuthority ? own : theirs;
+        if (newAuthority && (authority == null || latest == null)) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "--new-authority needs a directory for its key: add the setting 'authority' to "
+                            + paths.config(process));
+        }
+        successor =
+                newAuthority
+                        ? CertificateAuthority.successor(
+                                path("authority"), Objects.requireNonNull(latest))
+                        : null;
         if (!hasKey && !Files.exists(path("cert"))) {
             throw new CliException(
                     ExitCode.USAGE,
@@ -81,6 +107,31 @@ final class RestoredHost {
                             + " and its configuration %s in place"
                                     .formatted(paths.config(process)));
         }
+    }
+
+    private static @Nullable X509Certificate certificateIn(Path file) throws IOException {
+        return Files.isRegularFile(file) ? TlsIdentity.readCertificate(file) : null;
+    }
+
+    private void requireSameCluster(
+            X509Certificate theirs, X509Certificate own, boolean newAuthority) {
+        if (!theirs.getSubjectX500Principal().equals(own.getSubjectX500Principal())) {
+            throw new CliException(
+                    ExitCode.REFUSED,
+                    "the backup is of another cluster than this host: its authority is not "
+                            + path("ca"));
+        }
+        if (!newAuthority && !theirs.equals(own) && !CertificateAuthority.replaces(own, theirs)) {
+            throw new CliException(
+                    ExitCode.REFUSED,
+                    "the backup has a later authority than %s: restore it on a host that has joined since, or on a new one"
+                            .formatted(path("ca")));
+        }
+    }
+
+    /** Whether the secrets in the database date from an authority that is no longer trusted. */
+    boolean distrustsSecrets() {
+        return successor != null || isOfEarlierAuthority;
     }
 
     private Map<String, String> newSettings(@Nullable String address) throws IOException {
@@ -160,12 +211,12 @@ final class RestoredHost {
 
     /** A new host has no certificate yet, and that of an old host may be revoked. */
     private TlsIdentity caller() throws IOException {
-        if (authority == null) {
+        Path directory =
+                authority == null || CertificateAuthority.exists(authority) ? authority : unpacked;
+        if (directory == null || !CertificateAuthority.exists(directory)) {
             return TlsIdentity.load(path("ca"), path("cert"), path("key"));
         }
-        var issuer =
-                CertificateAuthority.load(
-                        CertificateAuthority.exists(authority) ? authority : unpacked);
+        var issuer = CertificateAuthority.load(directory);
         KeyRequest key = KeyRequest.create();
         return new TlsIdentity(
                 issuer.certificate(),
@@ -179,7 +230,7 @@ final class RestoredHost {
             return;
         }
         Files.createDirectories(authority);
-        if (!CertificateAuthority.exists(authority)) {
+        if (successor == null && !CertificateAuthority.exists(authority)) {
             var certificate = TlsIdentity.readCertificate(unpacked.resolve(BackupFile.AUTHORITY));
             var key = TlsIdentity.readKey(unpacked.resolve(BackupFile.AUTHORITY_KEY));
             PemFile.write(authority.resolve("ca.key"), key);
@@ -188,7 +239,7 @@ final class RestoredHost {
         Instant issued =
                 Instant.ofEpochMilli(Math.max(System.currentTimeMillis(), revokedUntilMs + 1));
         TlsIdentity identity =
-                CertificateAuthority.load(authority)
+                issuer(authority)
                         .issue(
                                 name(),
                                 Role.METADATA,
@@ -200,7 +251,14 @@ final class RestoredHost {
         PemFile.write(path("cert"), identity.certificate());
     }
 
-    /** Writes the configurations that are missing, and lists of members with this server only. */
+    private CertificateAuthority issuer(Path directory) throws IOException {
+        return successor == null ? CertificateAuthority.load(directory) : successor;
+    }
+
+    /**
+     * Writes the configurations that are missing, and lists of members with this server only. A new
+     * authority is saved last: until then the server cannot start with its new certificate.
+     */
     void configure() throws IOException {
         if (!Files.exists(paths.config(process))) {
             files.prepare();
@@ -208,10 +266,10 @@ final class RestoredHost {
                     process,
                     "metadata-server",
                     settings.entrySet().stream().map(RestoredHost::line).toArray(String[]::new));
-            if (authority != null && !Files.exists(paths.admin())) {
-                var _ = CertificateAuthority.load(authority).issue("admin", Role.ADMIN, List.of());
-                files.admin("admin", server());
-            }
+        }
+        if (authority != null && !Files.exists(paths.admin())) {
+            var _ = issuer(authority).issue("admin", Role.ADMIN, List.of());
+            files.admin("admin", server());
         }
         var alone =
                 List.of(
@@ -224,6 +282,11 @@ final class RestoredHost {
         String admin = ConfigFiles.setting(paths.admin(), "cert");
         if (!admin.isEmpty()) {
             MemberList.write(MemberList.fileBeside(Path.of(admin)), alone);
+        }
+        if (successor != null) {
+            LocalCertificates.replace(files, successor, alone.getFirst());
+            successor.save();
+            PemFile.write(path("ca"), successor.certificate());
         }
     }
 

@@ -10,11 +10,12 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.host.ConfigFiles;
-import org.keelfs.cli.host.InstallPaths;
+import org.keelfs.cli.host.DataDirectory;
 import org.keelfs.cli.host.JoinClient;
 import org.keelfs.cli.host.Services;
 import org.keelfs.cli.host.ThisHost;
@@ -30,6 +31,7 @@ import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
 import org.keelfs.wire.proto.MetadataProto.JoinReply;
 import org.keelfs.wire.proto.MetadataProto.JoinRequest;
+import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -41,6 +43,7 @@ import picocli.CommandLine.Parameters;
         description = {
             "Makes this host a part of a cluster: with storage nodes, as a client, with a metadata server, or several of these.",
             "On a host that has joined before, adds the new disks, and renews the certificates that have expired.",
+            "After `metadata restore --new-authority`, it replaces all certificates of this host.",
             "`keelfs cluster invite` prints the token. It works once."
         })
 final class ClusterJoin implements Callable<Integer> {
@@ -77,6 +80,9 @@ final class ClusterJoin implements Callable<Integer> {
                             + ".")
     @Nullable Integer port;
 
+    /** The configurations whose certificates are of an authority that has been replaced. */
+    private Set<String> outdated = Set.of();
+
     @Override
     public Integer call() throws Exception {
         List<Path> disks = options.disks;
@@ -89,9 +95,17 @@ final class ClusterJoin implements Callable<Integer> {
         checkServerOptions();
         ClusterCommand.requireDirectories(disks);
         JoinToken invitation = JoinToken.decode(token);
-        requireSameCluster(files.paths(), invitation);
+        outdated = outdated(files, invitation);
+        if (!outdated.isEmpty()) {
+            DataDirectory.requireStopped(
+                    files.servers().stream()
+                            .filter(each -> outdated.contains(each.name()))
+                            .toList());
+            client |= outdated.contains("client");
+            metadata |= outdated.contains(NewServer.CONFIG);
+        }
         List<String> processes = new ArrayList<>();
-        if (again || !disks.isEmpty()) {
+        if (again || !disks.isEmpty() || !outdated.isEmpty()) {
             processes.addAll(files.names("node"));
         }
         boolean stores = !disks.isEmpty() || !processes.isEmpty();
@@ -102,7 +116,9 @@ final class ClusterJoin implements Callable<Integer> {
             join(files, invitation, processes);
             return ExitCode.OK;
         }
-        NewServer.requireAccepted(files, invitation);
+        if (!outdated.contains(NewServer.CONFIG)) {
+            NewServer.requireAccepted(files, invitation);
+        }
         try (Services services = options.services()) {
             join(files, invitation, processes);
             services.start(files.servers());
@@ -124,19 +140,41 @@ final class ClusterJoin implements Callable<Integer> {
         }
     }
 
-    private static void requireSameCluster(InstallPaths paths, JoinToken invitation)
+    /** Each certificate counts for itself, because an earlier join may have been interrupted. */
+    private static Set<String> outdated(ConfigFiles files, JoinToken invitation)
             throws IOException {
-        Path file = paths.pki().resolve("ca.crt");
+        Path file = files.paths().pki().resolve("ca.crt");
         if (!Files.exists(file)) {
-            return;
+            return Set.of();
         }
-        X509Certificate authority = TlsIdentity.readCertificate(file);
-        if (!PeerIdentity.fingerprintOf(authority).equals(invitation.authority())) {
-            throw new CliException(
-                    ExitCode.IN_USE,
-                    "this host belongs to another cluster: '%s' (%s)"
-                            .formatted(CertificateAuthority.clusterOf(authority), file));
+        X509Certificate authority = sameOrLater(file, invitation);
+        var names = new TreeSet<>(List.of(NewServer.CONFIG, "admin", "client"));
+        names.addAll(files.names("node"));
+        var found = new TreeSet<String>();
+        for (String name : names) {
+            if (ConfigFiles.isOutdated(files.paths().config(name), authority)) {
+                found.add(name);
+            }
         }
+        return found;
+    }
+
+    /** Returns the token's authority, if it is this host's or has replaced it. */
+    private static X509Certificate sameOrLater(Path file, JoinToken invitation) throws IOException {
+        X509Certificate own = TlsIdentity.readCertificate(file);
+        if (PeerIdentity.fingerprintOf(own).equals(invitation.authority())) {
+            return own;
+        }
+        X509Certificate theirs = new JoinClient(invitation).authority();
+        if (CertificateAuthority.replaces(theirs, own)) {
+            return theirs;
+        }
+        throw new CliException(
+                ExitCode.IN_USE,
+                CertificateAuthority.replaces(own, theirs)
+                        ? "this token is of an authority that has been replaced: do not trust its server"
+                        : "this host belongs to another cluster: '%s' (%s)"
+                                .formatted(CertificateAuthority.clusterOf(own), file));
     }
 
     /**
@@ -157,10 +195,29 @@ final class ClusterJoin implements Callable<Integer> {
                     fresh.add(disk);
                 }
             }
-            obtainCertificates(files, invitation, fresh, files.expired(processes));
+            obtainCertificates(files, invitation, fresh, toRenew(files, processes));
         } catch (CertificateEncodingException e) {
             throw new IOException("a certificate of this host is unusable", e);
         }
+    }
+
+    /** Of the outdated certificates, only those of nodes are renewed. The others join anew. */
+    private Map<Path, X509Certificate> toRenew(ConfigFiles files, List<String> processes)
+            throws IOException {
+        Map<Path, X509Certificate> certificates =
+                files.expired(processes.stream().filter(name -> !outdated.contains(name)).toList());
+        for (Path config : outdatedNodes(files)) {
+            Path file = Path.of(ConfigFiles.setting(config, "cert"));
+            certificates.put(file, TlsIdentity.readCertificate(file));
+        }
+        return certificates;
+    }
+
+    private List<Path> outdatedNodes(ConfigFiles files) throws IOException {
+        return files.names("node").stream()
+                .filter(outdated::contains)
+                .map(files.paths()::config)
+                .toList();
     }
 
     private void obtainCertificates(
@@ -169,14 +226,20 @@ final class ClusterJoin implements Callable<Integer> {
             List<Path> fresh,
             Map<Path, X509Certificate> expired)
             throws IOException, InterruptedException, CertificateEncodingException {
-        boolean newClient = client && !Files.exists(files.paths().client());
+        boolean newClient =
+                client && (!Files.exists(files.paths().client()) || outdated.contains("client"));
+        boolean needsAdmin = !Files.exists(files.paths().admin()) || outdated.contains("admin");
         NewServer newServer =
-                metadata && files.names("metadata").isEmpty()
-                        ? new NewServer(
-                                files,
-                                host,
-                                Objects.requireNonNullElse(port, ConfigFiles.METADATA_PORT))
+                metadata
+                                && (files.names("metadata").isEmpty()
+                                        || outdated.contains(NewServer.CONFIG))
+                        ? new NewServer(files, host, port, needsAdmin)
                         : null;
+        if (newServer == null && outdated.contains("admin")) {
+            System.err.printf(
+                    "the certificate in %s is of the old authority, and no token renews it: use `keelfs pki issue`%n",
+                    files.paths().admin());
+        }
         if (fresh.isEmpty() && !newClient && newServer == null && expired.isEmpty()) {
             System.err.println("this host has joined already");
             if (client && !metadata) {
@@ -207,20 +270,41 @@ final class ClusterJoin implements Callable<Integer> {
         }
         JoinClient.Admitted admitted = new JoinClient(invitation).ask(request.build());
         JoinReply reply = admitted.reply();
+        X509Certificate authority = JoinClient.certificate(reply.getAuthority());
+        // A node counts as outdated until its certificate is replaced, so that comes last.
+        for (Path config : outdatedNodes(files)) {
+            PemFile.write(Path.of(ConfigFiles.setting(config, "ca")), authority);
+            ConfigFiles.changeServer(config, admitted.leader(), membersOf(reply));
+        }
         var renewed = reply.getRenewedList().iterator();
         for (Path file : expired.keySet()) {
             PemFile.write(file, JoinClient.certificate(renewed.next()));
             System.err.println("renewed " + file);
         }
-        X509Certificate authority = JoinClient.certificate(reply.getAuthority());
         PemFile.write(files.paths().pki().resolve("ca.crt"), authority);
         keepNodes(files, admitted, fresh, nodeKeys);
         if (newServer != null) {
             newServer.install(admitted, invitation.secret());
         }
         if (newClient) {
-            String name = keep(files, reply, reply.getClientCertificate(), clientKey);
-            files.password(invitation.secret().decrypt(reply.getPassword().toByteArray()));
+            keepClient(files, admitted, invitation, clientKey);
+        }
+        if (newServer != null) {
+            newServer.addToClient(reply);
+        }
+        printJoined(authority, reply, newClient);
+    }
+
+    private void keepClient(
+            ConfigFiles files, JoinClient.Admitted admitted, JoinToken invitation, KeyRequest key)
+            throws IOException {
+        JoinReply reply = admitted.reply();
+        String name = keep(files, reply, reply.getClientCertificate(), key);
+        files.password(
+                reply.getVolume(), invitation.secret().decrypt(reply.getPassword().toByteArray()));
+        if (outdated.contains("client")) {
+            files.changeIdentity(files.paths().client(), name, admitted.leader().settings());
+        } else {
             files.client(
                     "client",
                     reply.getVolume(),
@@ -228,10 +312,6 @@ final class ClusterJoin implements Callable<Integer> {
                     admitted.leader(),
                     ConfigFiles.rackLine(options.rack));
         }
-        if (newServer != null) {
-            newServer.addToClient(reply);
-        }
-        printJoined(authority, reply, newClient);
     }
 
     private void printJoined(X509Certificate authority, JoinReply reply, boolean newClient) {
@@ -277,8 +357,12 @@ final class ClusterJoin implements Callable<Integer> {
                         JoinClient.certificate(reply.getAuthority()),
                         JoinClient.certificate(issued),
                         key.key());
+        return files.keep(identity, membersOf(reply));
+    }
+
+    /** Empty for a single server, which may listen on all addresses. */
+    private static List<MetadataMember> membersOf(JoinReply reply) {
         FindLeaderReply group = reply.getGroup();
-        return files.keep(
-                identity, group.getMembersCount() > 1 ? group.getMembersList() : List.of());
+        return group.getMembersCount() > 1 ? group.getMembersList() : List.of();
     }
 }

@@ -10,20 +10,24 @@ import java.nio.file.Path;
 import java.security.cert.X509Certificate;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.base.AtomicFile;
 import org.keelfs.base.Endpoints;
 import org.keelfs.base.Poll;
 import org.keelfs.cli.host.ConfigFiles;
+import org.keelfs.cli.host.DataDirectory;
 import org.keelfs.cli.host.JoinClient;
+import org.keelfs.cli.host.PasswordRotation;
 import org.keelfs.cli.host.ServerProcess;
 import org.keelfs.cli.host.Services;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.session.AdminConfig;
 import org.keelfs.cli.session.AdminConnection;
+import org.keelfs.cli.session.ClientSettings;
 import org.keelfs.config.ConfigException;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.config.TlsFiles;
@@ -60,16 +64,30 @@ final class NewServer {
     private final ConfigFiles files;
     private final @Nullable String host;
     private final int port;
+
+    /** Whether it takes over the configuration of a server that had an earlier authority. */
+    private final boolean replaces;
+
+    private final boolean needsAdmin;
     private final KeyRequest serverKey = KeyRequest.create();
     private final KeyRequest adminKey = KeyRequest.create();
 
     /**
      * @param host null: the address with which this host reaches the leader
+     * @param port null: the default. A server that is configured already keeps its host and port
+     * @param needsAdmin whether this host has no valid certificate of an administrator
      */
-    NewServer(ConfigFiles files, @Nullable String host, int port) throws IOException {
+    NewServer(ConfigFiles files, @Nullable String host, @Nullable Integer port, boolean needsAdmin)
+            throws IOException {
+        Path config = files.paths().config(CONFIG);
         this.files = files;
-        this.host = host;
-        this.port = port;
+        this.needsAdmin = needsAdmin;
+        this.replaces = Files.exists(config);
+        this.host = replaces ? ConfigFiles.setting(config, "host") : host;
+        this.port =
+                replaces
+                        ? Integer.parseInt(ConfigFiles.setting(config, "port"))
+                        : Objects.requireNonNullElse(port, ConfigFiles.METADATA_PORT);
     }
 
     /** The settings for the ports that follow that of a metadata server. */
@@ -100,7 +118,7 @@ final class NewServer {
                             .formatted(port));
         }
         request.setMetadataKey(ByteString.copyFrom(serverKey.encoded()));
-        if (!Files.exists(files.paths().admin())) {
+        if (needsAdmin) {
             request.setAdminKey(ByteString.copyFrom(adminKey.encoded()));
         }
     }
@@ -114,24 +132,48 @@ final class NewServer {
         PemFile.writeKey(
                 files.paths().pki().resolve("ca.key"),
                 reply.getSecrets().getAuthorityKey().toByteArray());
-        if (!reply.getSecrets().getBackupKey().isEmpty()
-                && Files.notExists(files.paths().backupKey())) {
-            AtomicFile.write(
-                    files.paths().backupKey(),
-                    reply.getSecrets().getBackupKey().toByteArray(),
-                    "rw-------");
+        if (!reply.getSecrets().getBackupKey().isEmpty()) {
+            PasswordRotation.install(
+                    files.paths().backupKey(), reply.getSecrets().getBackupKey().toByteArray());
         }
         if (!reply.getPassword().isEmpty()) {
-            files.password(secret.decrypt(reply.getPassword().toByteArray()));
+            files.password(
+                    reply.getVolume().isEmpty() ? ClientSettings.MAIN_VOLUME : reply.getVolume(),
+                    secret.decrypt(reply.getPassword().toByteArray()));
         }
         if (!reply.getAdminCertificate().isEmpty()) {
             X509Certificate issued = JoinClient.certificate(reply.getAdminCertificate());
             String admin = files.keep(new TlsIdentity(authority, issued, adminKey.key()), members);
-            files.admin(admin, new ConfigFiles.Metadata(address, port));
+            var server = new ConfigFiles.Metadata(address, port);
+            if (Files.exists(files.paths().admin())) {
+                files.changeIdentity(files.paths().admin(), admin, server.settings());
+            } else {
+                files.admin(admin, server);
+            }
         }
         X509Certificate issued = JoinClient.certificate(reply.getMetadataCertificate());
         String name = files.keep(new TlsIdentity(authority, issued, serverKey.key()), members);
-        files.metadata(CONFIG, name, address, port, otherPorts(port) + alerts(reply.getSecrets()));
+        if (replaces) {
+            takeOverConfiguration(name);
+        } else {
+            files.metadata(
+                    CONFIG, name, address, port, otherPorts(port) + alerts(reply.getSecrets()));
+        }
+    }
+
+    /** The former server's database is of a group that no longer exists. */
+    private void takeOverConfiguration(String name) throws IOException {
+        Path config = files.paths().config(CONFIG);
+        Path data = Path.of(ConfigFiles.setting(config, "data-dir"));
+        if (Files.isDirectory(data)) {
+            try (var directory = DataDirectory.lock(data, "a metadata server")) {
+                var _ = directory.setAside(DataDirectory.now());
+            }
+        }
+        files.changeIdentity(
+                config,
+                name,
+                Map.of("name", name, "authority", ConfigFiles.quoted(files.paths().pki())));
     }
 
     /**

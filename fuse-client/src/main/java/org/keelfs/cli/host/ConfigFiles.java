@@ -14,6 +14,8 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFileAttributeView;
+import java.nio.file.attribute.PosixFileAttributes;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
@@ -23,6 +25,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -30,9 +33,12 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.AtomicFile;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.session.ClientSettings;
 import org.keelfs.config.ConfigException;
 import org.keelfs.config.ConfigFile;
+import org.keelfs.config.SecretFile;
 import org.keelfs.rpc.MemberList;
+import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.pki.PemFile;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
@@ -119,24 +125,59 @@ public record ConfigFiles(InstallPaths paths) {
 
     /** Changes a port, if the file has this setting. Comments and all other text stay. */
     public static void changePort(Path file, String key, int port) throws IOException {
-        if (setting(file, key).isEmpty()) {
-            return;
+        if (!setting(file, key).isEmpty()) {
+            change(file, Map.of(key, Integer.toString(port)));
         }
+    }
+
+    /**
+     * Lets the process of a configuration find the cluster at another address.
+     *
+     * @param members replaces its list of metadata servers
+     */
+    public static void changeServer(Path file, Metadata server, List<MetadataMember> members)
+            throws IOException {
+        MemberList.write(MemberList.fileBeside(Path.of(setting(file, "cert"))), members);
+        change(file, server.settings());
+    }
+
+    /**
+     * Changes or adds settings, all in one step. Comments and all other text stay.
+     *
+     * @param settings the values in YAML, for example from {@link #quoted}
+     */
+    public static void change(Path file, Map<String, String> settings) throws IOException {
         String text = Files.readString(file);
-        String changed = text;
+        for (var setting : new TreeMap<>(settings).entrySet()) {
+            text = withSetting(text, setting.getKey(), setting.getValue());
+        }
+        Path real = file.toRealPath();
+        var before = Files.readAttributes(real, PosixFileAttributes.class);
+        AtomicFile.write(
+                real,
+                text.getBytes(StandardCharsets.UTF_8),
+                PosixFilePermissions.toString(before.permissions()));
+        // The server of a configuration with a secret reads it through its group.
+        var view = Files.getFileAttributeView(real, PosixFileAttributeView.class);
+        if (!view.readAttributes().group().equals(before.group())) {
+            view.setGroup(before.group());
+        }
+    }
+
+    private static String withSetting(String text, String key, String value) throws IOException {
+        String changed = text.stripTrailing() + "\n" + key + ": " + value + "\n";
         try (JsonParser parser = new YAMLFactory().createParser(text)) {
             // If the key comes twice, the last value counts, as in ConfigFile.
             for (JsonToken token = parser.nextToken(); token != null; token = parser.nextToken()) {
                 if (token.isScalarValue() && key.equals(parser.currentName())) {
                     changed =
                             text.substring(0, index(text, parser.currentTokenLocation()))
-                                    + port
+                                    + value
                                     + text.substring(index(text, parser.currentLocation()));
                 }
             }
         }
-        String permissions = PosixFilePermissions.toString(Files.getPosixFilePermissions(file));
-        AtomicFile.write(file.toRealPath(), changed.getBytes(StandardCharsets.UTF_8), permissions);
+        return changed;
     }
 
     /** The YAML parser counts code points, not chars. */
@@ -256,6 +297,11 @@ public record ConfigFiles(InstallPaths paths) {
         public String lines() {
             return "metadata-host: " + quoted(host) + "\nmetadata-port: " + port;
         }
+
+        /** The same as an argument of {@link #change}. */
+        public Map<String, String> settings() {
+            return Map.of("metadata-host", quoted(host), "metadata-port", Integer.toString(port));
+        }
     }
 
     /**
@@ -289,11 +335,48 @@ public record ConfigFiles(InstallPaths paths) {
         write("admin", "admin", server.lines(), identity(certificate));
     }
 
-    /** Keeps the password of the volume. One that exists stays. */
-    public void password(byte[] password) throws IOException {
-        if (!Files.exists(paths.password())) {
-            AtomicFile.write(paths.password(), password, "rw-------");
+    /**
+     * Keeps the password of a volume where {@link SecretFile#passwordOf} finds it. An earlier
+     * password stays beside its file.
+     */
+    public void password(String volume, byte[] password) throws IOException {
+        String configured = setting(paths.client(), "volume");
+        boolean isFirst =
+                volume.equals(configured.isEmpty() ? ClientSettings.MAIN_VOLUME : configured);
+        Path file = SecretFile.passwordOf(paths.password(), volume);
+        if (!isFirst && Files.exists(file) && !PasswordRotation.holds(file, password)) {
+            file = SecretFile.ownPassword(paths.password(), volume);
         }
+        PasswordRotation.install(file, password);
+    }
+
+    /**
+     * Gives a process the certificate that {@link #keep} has stored under this name, together with
+     * all other processes of this host that had the same certificate as it.
+     *
+     * @param more further settings, as for {@link #change}
+     */
+    public void changeIdentity(Path config, String name, Map<String, String> more)
+            throws IOException {
+        var settings = new TreeMap<>(more);
+        settings.put("ca", quoted(paths.pki().resolve("ca.crt")));
+        settings.put("cert", quoted(paths.pki().resolve(name + ".crt")));
+        settings.put("key", quoted(paths.pki().resolve(name + ".key")));
+        String old = setting(config, "cert");
+        for (Path other : all()) {
+            if (!other.equals(config) && setting(other, "cert").equals(old)) {
+                change(other, settings);
+            }
+        }
+        // This one is last, so that a repetition after an interruption finds it unchanged.
+        change(config, settings);
+    }
+
+    /** Whether a configuration has a certificate of an authority that this one has replaced. */
+    public static boolean isOutdated(Path config, X509Certificate authority) throws IOException {
+        Path file = Path.of(setting(config, "cert"));
+        return Files.isRegularFile(file)
+                && CertificateAuthority.isOutdated(TlsIdentity.readCertificate(file), authority);
     }
 
     public String identity(String name) {

@@ -117,6 +117,26 @@ public final class JoinClient {
         throw new CliException(ExitCode.UNREACHABLE, String.join("; ", outcomes));
     }
 
+    /**
+     * The certificate of the token's authority. Does not use the token up.
+     *
+     * @throws CliException when no server answers
+     */
+    public X509Certificate authority() {
+        var outcomes = new ArrayList<String>();
+        for (InetSocketAddress server : servers) {
+            try (var connection = JoinConnection.connect(server, token, TIMEOUT_MS)) {
+                connection.send(JoinRequest.getDefaultInstance());
+                var _ = connection.receive(JoinReply.parser());
+                return connection.authority();
+            } catch (IOException e) {
+                String name = Endpoints.of(server.getHostString(), server.getPort());
+                outcomes.add(name + " does not answer: " + e.getMessage());
+            }
+        }
+        throw new CliException(ExitCode.UNREACHABLE, String.join("; ", outcomes));
+    }
+
     /** Asks each server once. Null: no server leads, and {@code outcomes} has the reasons. */
     private @Nullable Admitted askEach(
             JoinRequest request, Map<InetSocketAddress, String> outcomes) {

@@ -3,6 +3,7 @@ package org.keelfs.cli.host;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.security.cert.X509Certificate;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.output.CliException;
@@ -28,8 +29,12 @@ import org.keelfs.wire.proto.PeopleProto.WalletValue;
  * @param token names the user and the cluster
  */
 public record LoginClient(LoginToken token) {
-    /** A wallet as it was read, and the secret that has opened it. */
-    public record OpenWallet(LoginSecret secret, ByteString encrypted, WalletValue content) {}
+    /** A wallet as it was read, the secret that has opened it, and the authority of its cluster. */
+    public record OpenWallet(
+            LoginSecret secret,
+            ByteString encrypted,
+            WalletValue content,
+            X509Certificate authority) {}
 
     /** The secret of her password. */
     public LoginSecret secretOf(byte[] password) {
@@ -38,8 +43,13 @@ public record LoginClient(LoginToken token) {
 
     /** Fetches her wallet. */
     public OpenWallet open(LoginSecret password) throws IOException, InterruptedException {
-        ByteString encrypted = ask(request(password)).reply().getWallet();
-        return new OpenWallet(password, encrypted, decrypt(password, encrypted));
+        JoinReply reply = ask(request(password)).reply();
+        ByteString encrypted = reply.getWallet();
+        return new OpenWallet(
+                password,
+                encrypted,
+                decrypt(password, encrypted),
+                JoinClient.certificate(reply.getAuthority()));
     }
 
     /** Asks for her password, and fetches her wallet. */
@@ -50,13 +60,13 @@ public record LoginClient(LoginToken token) {
     /** Fetches the wallet that an administrator has made with her token. */
     public OpenWallet openWithToken() throws IOException, InterruptedException {
         var secret = new LoginSecret(token.cluster().secret());
-        ByteString encrypted = ask(request(secret)).reply().getWallet();
+        JoinReply reply = ask(request(secret)).reply();
+        ByteString encrypted = reply.getWallet();
         return new OpenWallet(
                 secret,
                 encrypted,
-                encrypted.isEmpty()
-                        ? WalletValue.getDefaultInstance()
-                        : decrypt(secret, encrypted));
+                encrypted.isEmpty() ? WalletValue.getDefaultInstance() : decrypt(secret, encrypted),
+                JoinClient.certificate(reply.getAuthority()));
     }
 
     /** Fetches the secrets that a recovery code opens. Throws if there are none. */
@@ -129,7 +139,7 @@ public record LoginClient(LoginToken token) {
                     ExitCode.FAILURE,
                     "your password is changed, but your other logins go on: change it again when the metadata servers are upgraded, or ask an administrator for a reset");
         }
-        return new OpenWallet(password, reply.getWallet(), wallet);
+        return new OpenWallet(password, reply.getWallet(), wallet, identity.authority());
     }
 
     /** Servers may have joined since the token was made. */

@@ -7,6 +7,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.security.cert.X509Certificate;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -135,12 +136,17 @@ public record LoginFiles(Path directory) {
 
     /**
      * The secrets of private volumes, if the last login here was that of this user in this cluster.
+     * The cluster may have got a new authority since, which has the same subject.
      */
-    public Map<String, SlotSecret> privateSecrets(LoginToken user) throws IOException {
+    public Map<String, SlotSecret> privateSecrets(String user, X509Certificate authority)
+            throws IOException {
         var found = new TreeMap<String, SlotSecret>();
         if (Files.exists(settings())
-                && address().user().equals(user.user())
-                && address().cluster().authority().equals(user.cluster().authority())) {
+                && address().user().equals(user)
+                && Files.exists(ca())
+                && TlsIdentity.readCertificate(ca())
+                        .getSubjectX500Principal()
+                        .equals(authority.getSubjectX500Principal())) {
             for (String volume : volumes()) {
                 SlotSecret secret = privateSecret(volume);
                 if (secret != null) {
@@ -171,12 +177,13 @@ public record LoginFiles(Path directory) {
             throws IOException {
         Files.deleteIfExists(cert());
         // After a reset of her password, this device may have the last secret of a private volume.
-        Set<String> kept = privateSecrets(address).keySet();
+        Set<String> kept = privateSecrets(address.user(), identity.authority()).keySet();
         for (String volume : volumes()) {
             if (!kept.contains(volume)) {
                 Files.deleteIfExists(secret(volume));
             }
         }
+        PemFile.write(ca(), identity.authority());
         String text =
                 "# `keelfs login` writes this file.\naddress: "
                         + ConfigFiles.quoted(address.encoded())
@@ -189,7 +196,6 @@ public record LoginFiles(Path directory) {
                 MemberList.fileBeside(cert()),
                 group.getMembersCount() > 1 ? group.getMembersList() : List.of());
         keep(wallet);
-        PemFile.write(ca(), identity.authority());
         PemFile.write(key(), identity.key());
         PemFile.write(cert(), identity.certificate());
     }

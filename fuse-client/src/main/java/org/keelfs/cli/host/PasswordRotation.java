@@ -1,5 +1,6 @@
 package org.keelfs.cli.host;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
@@ -14,7 +15,10 @@ import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Locale;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.AtomicFile;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
@@ -34,6 +38,8 @@ public final class PasswordRotation implements AutoCloseable {
     private static final DateTimeFormatter TIME =
             DateTimeFormatter.ofPattern("yyyyMMdd'T'HHmmss.SSS'Z'", Locale.ROOT)
                     .withZone(ZoneOffset.UTC);
+
+    private static final String ARCHIVE = ".until-";
 
     private final Path file;
     private final FileChannel lock;
@@ -68,12 +74,60 @@ public final class PasswordRotation implements AutoCloseable {
      * Puts the new password in the place of the old one. Returns the file that keeps the old one.
      */
     public Path finish() throws IOException {
-        Path kept = Files.createLink(beside(".until-" + TIME.format(Instant.now())), file);
+        Path kept = Files.createLink(unusedArchive(), file);
         Files.getFileAttributeView(next(), PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS)
                 .setOwner(Files.getOwner(file));
         Files.move(next(), file, StandardCopyOption.ATOMIC_MOVE);
         AtomicFile.fsync(file.resolveSibling(""));
         return kept;
+    }
+
+    /**
+     * Makes a file hold this password. Returns the file that keeps its earlier password, or null if
+     * it had none or the same one.
+     */
+    @CanIgnoreReturnValue
+    public static @Nullable Path install(Path file, byte[] password) throws IOException {
+        if (!Files.exists(file)) {
+            AtomicFile.write(file, password, "rw-------");
+            return null;
+        }
+        if (holds(file, password)) {
+            return null;
+        }
+        try (var rotation = new PasswordRotation(file)) {
+            if (Files.exists(rotation.next())) {
+                // The server may have got this password from a command that was interrupted.
+                Files.move(rotation.next(), rotation.unusedArchive());
+            }
+            AtomicFile.write(rotation.next(), password, "rw-------");
+            return rotation.finish();
+        }
+    }
+
+    /** Whether a file has this password, apart from the end of its line. */
+    static boolean holds(Path file, byte[] password) throws IOException {
+        return new String(Files.readAllBytes(file), StandardCharsets.UTF_8)
+                .strip()
+                .equals(new String(password, StandardCharsets.UTF_8).strip());
+    }
+
+    /** The files with the passwords that a file had before. */
+    public static List<Path> earlier(Path given) throws IOException {
+        Path file = given.toRealPath();
+        String prefix = file.getFileName() + ARCHIVE;
+        try (Stream<Path> siblings = Files.list(file.resolveSibling(""))) {
+            return siblings.filter(each -> String.valueOf(each.getFileName()).startsWith(prefix))
+                    .toList();
+        }
+    }
+
+    private Path unusedArchive() {
+        Instant time = Instant.now();
+        while (Files.exists(beside(ARCHIVE + TIME.format(time)))) {
+            time = time.plusMillis(1);
+        }
+        return beside(ARCHIVE + TIME.format(time));
     }
 
     /**

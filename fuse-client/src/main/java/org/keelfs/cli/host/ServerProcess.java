@@ -12,7 +12,7 @@ import java.nio.file.Path;
  */
 public record ServerProcess(String name, String command, Path config, Path store) {
     /** Otherwise it is a storage node. */
-    boolean isMetadataServer() {
+    public boolean isMetadataServer() {
         return command.equals("metadata-server");
     }
 }

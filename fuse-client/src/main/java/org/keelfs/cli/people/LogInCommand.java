@@ -81,7 +81,10 @@ public final class LogInCommand implements Callable<Integer> {
                     generate
                             ? SecretInput.generatedPassword()
                             : SecretInput.newLoginPassword(passwordFile);
-            WalletValue wallet = Wallets.first(ofToken.content(), files.privateSecrets(given));
+            WalletValue wallet =
+                    Wallets.first(
+                            ofToken.content(),
+                            files.privateSecrets(given.user(), ofToken.authority()));
             client.logIn(ofToken, client.secretOf(password), wallet, files);
             System.err.printf(
                     "recovery code: %s%nKeep it on paper. If you lose your password, only this code opens your private volumes.%n",
@@ -108,7 +111,8 @@ public final class LogInCommand implements Callable<Integer> {
     private static void saveOwnSecrets(
             LoginClient client, LoginClient.OpenWallet present, LoginFiles files)
             throws IOException, InterruptedException {
-        var missing = new TreeMap<>(files.privateSecrets(client.token()));
+        var missing =
+                new TreeMap<>(files.privateSecrets(client.token().user(), present.authority()));
         missing.keySet().removeAll(Wallets.privateSecrets(present.content()).keySet());
         if (missing.isEmpty()) {
             return;

@@ -28,7 +28,7 @@ final class NewServerTest {
         Files.createDirectories(files.paths().client().getParent());
         Files.writeString(files.paths().client(), text);
 
-        new NewServer(files, null, ConfigFiles.METADATA_PORT)
+        new NewServer(files, null, ConfigFiles.METADATA_PORT, true)
                 .addToClient(JoinReply.getDefaultInstance());
 
         assertFalse(Files.deleteIfExists(Path.of(".members")), "a list in the working directory");

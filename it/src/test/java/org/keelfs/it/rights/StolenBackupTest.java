@@ -117,6 +117,9 @@ final class StolenBackupTest {
                     _ -> {});
         }
         assertRefused("--unencrypted", "metadata", "restore", plain.toString());
+        assertRefused("--unencrypted", "metadata", "backup", "--verify", plain.toString());
+        cluster.admin("metadata", "backup", "--verify", plain.toString(), "--unencrypted")
+                .orThrow();
         String old =
                 Files.copy(
                                 cluster.directory().resolve("secret/backup.key"),

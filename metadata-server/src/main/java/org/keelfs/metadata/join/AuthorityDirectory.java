@@ -66,9 +66,11 @@ public final class AuthorityDirectory {
             }
             times.put(name, time);
             X509Certificate certificate = authority.issued(name);
+            if (certificate == null) {
+                return null;
+            }
             // The row of a certificate from a wrong clock would outrank all that follow it.
-            if (certificate == null
-                    || certificate.getNotBefore().toInstant().isAfter(Instant.now())) {
+            if (certificate.getNotBefore().toInstant().isAfter(Instant.now())) {
                 times.remove(name);
                 return null;
             }

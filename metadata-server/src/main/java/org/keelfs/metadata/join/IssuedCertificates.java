@@ -12,6 +12,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.RejectedExecutionException;
@@ -21,6 +22,7 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Futures;
+import org.keelfs.base.Printable;
 import org.keelfs.metadata.log.LocalLog;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
@@ -28,6 +30,7 @@ import org.keelfs.metadata.log.Transaction;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.schema.CertificateRow;
+import org.keelfs.schema.NodeRow;
 import org.keelfs.schema.RevocationRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.security.pki.CertificateAuthority;
@@ -87,8 +90,43 @@ public final class IssuedCertificates {
         return encoded(fresh).toByteArray();
     }
 
+    /**
+     * The holder of a certificate that a host wants to have renewed. The thief of an earlier
+     * authority can sign anything, so such a certificate only names a row and a key. It is renewed
+     * only if these belong to a storage node, and nothing else is taken from it.
+     */
+    PeerIdentity holderOf(X509Certificate old) throws IOException {
+        if (!isOutdated(old)) {
+            return authorityOrThrow().holderOf(old);
+        }
+        CertificateRow claimed = rowOf(old);
+        String name = claimed.name();
+        CertificateRow row = read(tables -> tables.authority().certificate(name));
+        if (row == null
+                || !row.role().equalsIgnoreCase(Role.NODE.name())
+                || !MessageDigest.isEqual(row.keyHash(), claimed.keyHash())) {
+            throw new IOException(
+                    "the cluster knows no storage node '%s' with this key: issue its certificate with `keelfs pki issue`"
+                            .formatted(Printable.of(name)));
+        }
+        List<NodeRow> stores =
+                read(Tables::nodes).stream().filter(node -> node.name().equals(name)).toList();
+        if (!stores.isEmpty() && stores.stream().allMatch(NodeRow::gone)) {
+            throw new IOException(
+                    "the storage node '%s' was removed: delete its configuration".formatted(name));
+        }
+        return new PeerIdentity(Role.NODE, name, "", row.issuedMs(), Set.of());
+    }
+
+    private boolean isOutdated(X509Certificate old) throws IOException {
+        return CertificateAuthority.isOutdated(old, authorityOrThrow().certificate());
+    }
+
     /** Signs the next certificate, unless any server has issued a later one for another key. */
     synchronized X509Certificate signRenewal(X509Certificate old) throws IOException {
+        if (isOutdated(old)) {
+            return authorityOrThrow().certify(holderOf(old), old.getPublicKey());
+        }
         CertificateRow present = rowOf(old);
         CertificateRow last = read(tables -> tables.authority().certificate(present.name()));
         if (last != null

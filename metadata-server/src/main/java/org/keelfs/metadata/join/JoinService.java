@@ -12,6 +12,7 @@ import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.keelfs.base.Clock;
 import org.keelfs.base.FsException;
 import org.keelfs.base.ThrottledLog;
@@ -178,8 +179,7 @@ public final class JoinService {
         boolean client = !request.getClientKey().isEmpty();
         for (ByteString expired : request.getExpiredList()) {
             PeerIdentity holder =
-                    issued.authorityOrThrow()
-                            .holderOf(IssuedCertificates.decoded(expired.toByteArray()));
+                    issued.holderOf(IssuedCertificates.decoded(expired.toByteArray()));
             if (revoked.test(holder)) {
                 throw new IOException(
                         "the certificate of '" + holder.commonName() + "' is revoked");
@@ -297,7 +297,8 @@ public final class JoinService {
         /** A restored database learns the names again from these files. */
         void keepCopies() {
             try {
-                for (X509Certificate each : fresh) {
+                for (X509Certificate each :
+                        Stream.concat(fresh.stream(), renewed.stream()).toList()) {
                     authority.keep(each);
                 }
             } catch (IOException e) {
