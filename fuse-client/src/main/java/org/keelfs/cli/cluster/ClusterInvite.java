@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Callable;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.admin.BackupKeyOption;
 import org.keelfs.cli.admin.HostRights;
@@ -73,8 +74,9 @@ final class ClusterInvite implements Callable<Integer> {
             names = "--volume",
             paramLabel = "VOLUME",
             description =
-                    "A client may use this volume besides that of client.yaml; may be repeated. The"
-                            + " token carries no password for it.")
+                    "The client may also use this volume; may be repeated. The token carries only the"
+                            + " password of the volume in this host's client.yaml, or of the first"
+                            + " --volume if there is no such file.")
     List<String> volumes = new ArrayList<>();
 
     @Option(
@@ -161,20 +163,21 @@ final class ClusterInvite implements Callable<Integer> {
             request.setRights(limits);
         }
         if (client) {
-            String volume = ClientSettings.MAIN_VOLUME;
+            String volume = volumes.isEmpty() ? ClientSettings.MAIN_VOLUME : volumes.getFirst();
             Path file = PasswordFile.defaultFile(paths);
             // The host of a further metadata server need not be a client.
             if (Files.exists(paths.client())) {
                 var mount = ConfigFile.load(paths.client(), MountConfig.class);
                 volume = mount.volume();
-                file = SecretFile.passwordOf(mount.passwordFile(), volume);
+                file = mount.passwordFile();
             }
-            byte[] password = VolumeCommand.password(server, volume, file);
+            byte[] password =
+                    VolumeCommand.password(server, volume, SecretFile.passwordOf(file, volume));
             for (String other : volumes) {
                 var _ = VolumeCommand.find(server, other);
             }
             request.addVolumes(volume)
-                    .addAllVolumes(volumes)
+                    .addAllVolumes(volumes.stream().filter(Predicate.not(volume::equals)).toList())
                     .setPassword(ByteString.copyFrom(secret.encrypt(password)));
         } else if (metadata) {
             try {
@@ -182,7 +185,9 @@ final class ClusterInvite implements Callable<Integer> {
                         VolumeCommand.password(
                                 server,
                                 ClientSettings.MAIN_VOLUME,
-                                PasswordFile.defaultFile(paths));
+                                SecretFile.passwordOf(
+                                        PasswordFile.defaultFile(paths),
+                                        ClientSettings.MAIN_VOLUME));
                 request.setPassword(ByteString.copyFrom(secret.encrypt(password)));
             } catch (CliException e) {
                 // The servers need no password, and an administrator may keep it elsewhere.

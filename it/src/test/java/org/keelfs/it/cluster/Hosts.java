@@ -86,6 +86,32 @@ final class Hosts {
                 COMMAND);
     }
 
+    /**
+     * Runs bash on a host, in its directory. There, {@code keelfs} uses that directory, and {@code
+     * as DEVICE ARGUMENT...} runs it with the login files of a user's device.
+     */
+    Shell.Result shell(int host, String script) {
+        String functions =
+                """
+                set -eo pipefail; KEELFS='%s'; mkdir -p '%s'; cd '%2$s'
+                keelfs() { "$KEELFS" "$@" --dir '%2$s'; }
+                as() { XDG_CONFIG_HOME='%s'/$1 "$KEELFS" "${@:2}"; }
+                """
+                        .formatted(command(host).getLast(), home(host), directory);
+        var command = new ArrayList<>(room.enter(host));
+        command.addAll(List.of("bash", "-c", functions + script));
+        return Shell.run(directory, settings.environment(), command, SETUP);
+    }
+
+    /** Lets this process reach the hosts. */
+    void connectOutside() {
+        room.connectOutside();
+    }
+
+    String addressOf(int host) {
+        return room.addressOf(host);
+    }
+
     Process start(int host, String... arguments) throws IOException {
         return startAlone(host, withHome(home(host), arguments));
     }
