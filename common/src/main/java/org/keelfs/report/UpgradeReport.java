@@ -5,7 +5,6 @@ import java.util.List;
 import org.keelfs.base.Printable;
 import org.keelfs.base.Release;
 import org.keelfs.schema.MetadataFormat;
-import org.keelfs.wire.proto.MetadataProto.MemberStatus;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 
@@ -42,21 +41,7 @@ public record UpgradeReport(String kind, List<String> names, List<String> waitin
                                                                 < MetadataFormat.NEWEST))
                         .map(each -> each.getMember().getName())
                         .toList();
-        List<String> oldLeader =
-                status.getMembersList().stream()
-                        .filter(UpgradeReport::isOldLeader)
-                        .map(each -> each.getMember().getName())
-                        .toList();
-        if (oldLeader.isEmpty()) {
-            all.add(of("metadata-server", servers, "", WAITING_FOR_SERVERS));
-        } else {
-            all.add(
-                    of(
-                            "metadata-server",
-                            oldLeader,
-                            " (this leader cannot name other old servers or nodes)",
-                            WAITING_FOR_SERVERS));
-        }
+        all.add(of("metadata-server", servers, "", WAITING_FOR_SERVERS));
         List<String> nodes =
                 status.getNodesList().stream()
                         .filter(each -> Release.isOlder(each.getRelease()))
@@ -94,14 +79,5 @@ public record UpgradeReport(String kind, List<String> names, List<String> waitin
                                         ? ""
                                         : " Features that wait: " + String.join(", ", waiting));
         return new UpgradeReport(kind, names, waiting, Printable.of(summary));
-    }
-
-    /** Whether release 0.1.0 has answered. It silently ignores the new fields of requests. */
-    public static boolean hasOldLeader(StatusReply status) {
-        return status.getMembersList().stream().anyMatch(UpgradeReport::isOldLeader);
-    }
-
-    private static boolean isOldLeader(MemberStatus member) {
-        return member.getLeader() && member.getRelease().isEmpty();
     }
 }

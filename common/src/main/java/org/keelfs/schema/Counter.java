@@ -45,7 +45,7 @@ public enum Counter {
     RESTORED_CHUNK,
     /** Snapshots of all volumes, also those that are being deleted. */
     SNAPSHOTS,
-    /** The format of the rows ({@link MetadataFormat}); 0: that of release 0.1.0. */
+    /** The format of the rows ({@link MetadataFormat}); 0 until it is first raised. */
     FORMAT,
     /**
      * The epoch of the newest suspension, while any session is suspended; else 0 ({@link

@@ -6,10 +6,7 @@ package org.keelfs.schema;
  * read it (docs/design/releases.md).
  */
 public final class MetadataFormat {
-    /** The format of release 0.1.0. A new store begins with it too. */
-    public static final int OLDEST = 11;
-
-    /** The format of release 0.2.0. */
+    /** The format of release 0.2.0. A new store begins with it too. */
     public static final int PREVIOUS = 12;
 
     /** The format of this release. */
@@ -19,15 +16,7 @@ public final class MetadataFormat {
 
     /** The format that is switched on. {@link Counter#FORMAT} is 0 until it is first raised. */
     public static int of(NamespaceTables tables) {
-        return (int) Math.max(OLDEST, tables.counter(Counter.FORMAT));
-    }
-
-    /**
-     * Whether the rows that release 0.2.0 introduced may be written. This also holds in every later
-     * format.
-     */
-    public static boolean isAtLeastPrevious(NamespaceTables tables) {
-        return of(tables) >= PREVIOUS;
+        return (int) Math.max(PREVIOUS, tables.counter(Counter.FORMAT));
     }
 
     /** Whether the rows that this release introduces may be written. */

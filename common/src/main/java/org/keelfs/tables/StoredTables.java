@@ -23,7 +23,6 @@ import org.keelfs.schema.EntryRow;
 import org.keelfs.schema.GarbageRow;
 import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.LinkRow;
-import org.keelfs.schema.MetadataFormat;
 import org.keelfs.schema.MonitorTables;
 import org.keelfs.schema.NodeRow;
 import org.keelfs.schema.NodeSetEntry;
@@ -109,8 +108,7 @@ public final class StoredTables implements Tables {
                 Usage.extraFiles(row) > 0
                         && !(inode(row.id()) instanceof InodeRow old
                                 && !old.hasXattrBit(InodeRow.EXTRAS_COUNTED)
-                                && Usage.extraFiles(old) >= Usage.extraFiles(row))
-                        && MetadataFormat.isAtLeastPrevious(this);
+                                && Usage.extraFiles(old) >= Usage.extraFiles(row));
         keys.put(
                 Family.INODE,
                 Keys.of(row.id().value()),

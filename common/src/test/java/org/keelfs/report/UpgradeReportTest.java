@@ -1,7 +1,6 @@
 package org.keelfs.report;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -55,13 +54,5 @@ class UpgradeReportTest {
                         "not upgraded yet: metadata server m1. Features that wait: separate conflict detection for file contents and attributes",
                         "not upgraded yet: storage node n1."),
                 UpgradeReport.of(status.build()).stream().map(UpgradeReport::summary).toList());
-    }
-
-    @Test
-    void anOldLeaderSaysNothingOfTheOthers() {
-        addMember("leader", "");
-        addMember("other", "");
-        assertEquals(List.of(List.of("leader")), old());
-        assertTrue(UpgradeReport.of(status.build()).getFirst().summary().contains("cannot name"));
     }
 }

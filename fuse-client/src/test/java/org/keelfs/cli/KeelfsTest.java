@@ -402,8 +402,7 @@ final class KeelfsTest {
     void benchLeavesNothingBehind() throws Exception {
         assertEquals(
                 ExitCode.OK,
-                Keelfs.run(
-                        "bench", temp.toString(), "--size-mib=2", "--files=5", "--operations=5"));
+                Keelfs.run("bench", temp.toString(), "--size=2M", "--files=5", "--operations=5"));
         assertEquals(8, out.toString(StandardCharsets.UTF_8).lines().count());
         try (var left = Files.list(temp)) {
             assertEquals(0, left.count());

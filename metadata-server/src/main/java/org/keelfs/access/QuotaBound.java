@@ -103,8 +103,8 @@ public final class QuotaBound {
     }
 
     /**
-     * The same for links and extended attributes. Only for limited sessions: a mount of release
-     * 0.1.0 reserves no room for them.
+     * The same for links and extended attributes. Only for limited sessions: the others are trusted
+     * to stay within the headroom that they have reserved.
      */
     public static void screenGrowth(Tables tables, int volume, List<IssuedCommand> commands) {
         if (commands.stream().allMatch(issued -> extended(issued) == null)

@@ -38,9 +38,6 @@ final class IdleNode implements AutoCloseable {
     /** Where questions about chunks wait for the test. Null: they fail. */
     volatile @Nullable Queue<RpcRequest> queries;
 
-    /** Where orders to scrub a chunk wait for the test. Null: they fail. */
-    volatile @Nullable Queue<RpcRequest> scrubs;
-
     /** Whether it takes part in seals, as an empty replica. */
     volatile boolean votes;
 
@@ -70,9 +67,7 @@ final class IdleNode implements AutoCloseable {
         } else if (request.method() == RpcMethod.MOVE_CHUNK
                 && moves instanceof Queue<RpcRequest> held) {
             held.add(request);
-        } else if (request.method() == RpcMethod.INSPECT_CHUNKS
-                && scrubs instanceof Queue<RpcRequest> held) {
-            held.add(request);
+
         } else {
             request.fail(RpcStatus.UNREACHABLE, "this node has no store");
         }

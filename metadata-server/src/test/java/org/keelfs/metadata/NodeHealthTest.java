@@ -12,7 +12,6 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
@@ -21,7 +20,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.base.Errno;
-import org.keelfs.base.Release;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcMethod;
@@ -49,8 +47,6 @@ import org.keelfs.wire.proto.MetadataProto.StatfsRequest;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 import org.keelfs.wire.proto.MetadataProto.StatusRequest;
 import org.keelfs.wire.proto.NodeProto.Capability;
-import org.keelfs.wire.proto.VolumesProto.VolumeChangeReply;
-import org.keelfs.wire.proto.VolumesProto.VolumeSetRequest;
 
 /**
  * The status and the orders of administrators go by what nodes answer and by what can be placed.
@@ -381,58 +377,6 @@ final class NodeHealthTest {
     void tooFewNodesAreNotHealthy() throws IOException {
         add(8, 8);
         await(5, hasProblem("no new file can be written in volume main"));
-    }
-
-    @Test
-    void fewerReplicasAreRefusedBesideAnOldNode() throws IOException {
-        add(8, 8, 8);
-        report(2, disk(8 * GIB, 8 * GIB));
-        VolumeChangeReply refusal = setOneReplica();
-        assertEquals(Errno.EAGAIN.number(), refusal.getErrno());
-        assertEquals("first upgrade all storage nodes", refusal.getMessage());
-
-        report(2, disk(8 * GIB, 8 * GIB).setRelease(Release.VERSION));
-        assertEquals(0, setOneReplica().getErrno());
-    }
-
-    /** A node of release 0.1.0 would answer "no damage" without reading. */
-    @Test
-    @Tag("extended")
-    void noScrubGoesToANodeThatProvesOldAfterTheOrder() throws Exception {
-        add(8, 8, 8);
-        assertEquals(0, newChunk().getErrno());
-        var scrubs = new LinkedBlockingQueue<RpcRequest>();
-        ports.forEach(port -> port.scrubs = scrubs);
-        ports.forEach(port -> port.votes = true);
-        assertEquals(0, setOneReplica().getErrno());
-
-        awaitWithRelease("", () -> status().toString().contains("first upgrade node"));
-        assertEquals(0, scrubs.size());
-
-        awaitWithRelease(Release.VERSION, () -> !scrubs.isEmpty());
-    }
-
-    private void awaitWithRelease(String release, BooleanSupplier condition) {
-        Awaitility.await()
-                .atMost(Duration.ofSeconds(60))
-                .until(
-                        () -> {
-                            for (int node = 1; node <= links.size(); node++) {
-                                report(node, disk(8 * GIB, 8 * GIB).setRelease(release));
-                            }
-                            return condition.getAsBoolean();
-                        });
-    }
-
-    private VolumeChangeReply setOneReplica() {
-        var request =
-                VolumeSetRequest.newBuilder()
-                        .setName("main")
-                        .setId(1)
-                        .setOldReplicas(3)
-                        .setReplicas(1)
-                        .build();
-        return TestServer.call(admin, RpcMethod.VOLUME_SET, request, VolumeChangeReply.parser());
     }
 
     /** The administrator was told that the node has no chunk, and may switch it off. */

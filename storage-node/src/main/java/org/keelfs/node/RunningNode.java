@@ -185,7 +185,7 @@ public final class RunningNode implements AutoCloseable {
                                 transport.connectToNode(
                                         node.getName(), node.getHost(), node.getPort(), 1));
 
-        return new PushService(verifier, clock, sectors.parked(), directory, hashers);
+        return new PushService(verifier, clock, sectors.parked(), directory);
     }
 
     private InspectService inspections(SectorStore store, ChunkIndex index, Scrubber scrubber) {
@@ -232,7 +232,6 @@ public final class RunningNode implements AutoCloseable {
                                 MessageLimits.SMALL_MOVES_MAX,
                                 WAITING_MOVES_MAX,
                                 Thread.ofVirtual().name("small-chunk-mover").factory()),
-                        Thread.ofVirtual().name("chunk-sealer")::start,
                         node ->
                                 peers.connectToNode(
                                         node.getName(), node.getHost(), node.getPort(), 1),

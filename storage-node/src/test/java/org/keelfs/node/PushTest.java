@@ -16,9 +16,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.Parameter;
-import org.junit.jupiter.params.ParameterizedClass;
-import org.junit.jupiter.params.provider.ValueSource;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.SectorRun;
@@ -33,7 +30,6 @@ import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.security.capability.CapabilityRights;
 import org.keelfs.security.tls.Role;
-import org.keelfs.wire.PushHash;
 import org.keelfs.wire.PushTags;
 import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.proto.NodeProto.Capability;
@@ -43,12 +39,7 @@ import org.keelfs.wire.proto.RelayProto.PushRequest;
 
 /** A real node stores pushed bytes only if their client names them. */
 @Timeout(60)
-@ParameterizedClass
-@ValueSource(booleans = {true, false})
 final class PushTest {
-    /** False: the client is of 0.1.0. */
-    @Parameter boolean hasIds;
-
     private int pushes;
 
     private static final ChunkId CHUNK = new ChunkId(42);
@@ -75,9 +66,7 @@ final class PushTest {
     private PushReply push(
             RpcClient from, Capability allowed, PayloadBuffer pushed, int... targets) {
         var push = PushRequest.newBuilder().setCapability(cluster.sign(allowed));
-        if (hasIds) {
-            push.setId(ByteString.copyFromUtf8("" + ++pushes));
-        }
+        push.setId(ByteString.copyFromUtf8("" + ++pushes));
         for (int target : targets) {
             push.addTargetsBuilder().setNode(target);
         }
@@ -96,11 +85,7 @@ final class PushTest {
                         List.of(new RegisterCodec.Operation(0, write)))
                         .message()
                         .toBuilder();
-        if (hasIds) {
-            frame.setPushTag(PushTags.of(ByteString.copyFromUtf8("1"), bytes.bytes()));
-        } else {
-            frame.setPushed(PushHash.of(bytes.bytes()));
-        }
+        frame.setPushTag(PushTags.of(ByteString.copyFromUtf8("1"), bytes.bytes()));
         return from.call(RpcMethod.SECTORS, frame.build(), 10_000)
                 .join()
                 .decode(SectorBatchReply.parser());
@@ -136,26 +121,6 @@ final class PushTest {
         push(cluster.connect("node2", Role.NODE), capability, TestSectors.of(RUN.count(), 2));
         assertTrue(write(cluster.calls()).getNoBytes());
         assertEquals(List.of(), stored());
-    }
-
-    @Test
-    void aRelayCannotParkOtherBytesUnderAHash() throws Exception {
-        RpcClient relay = cluster.connect("node2", Role.NODE);
-        var push =
-                PushRequest.newBuilder()
-                        .setCapability(cluster.sign(capability))
-                        .setId(PushHash.of(bytes.bytes()))
-                        .build();
-        assertFails(
-                RpcStatus.REFUSED,
-                () ->
-                        relay.call(
-                                        RpcMethod.PUSH,
-                                        push,
-                                        List.of(TestSectors.of(RUN.count(), 2).retain()),
-                                        10_000)
-                                .join());
-        assertTrue(write(cluster.calls()).getNoBytes());
     }
 
     @Test

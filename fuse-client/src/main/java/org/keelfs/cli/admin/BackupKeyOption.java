@@ -25,7 +25,7 @@ public final class BackupKeyOption {
 
     /** The description of the option --unencrypted. */
     static final String UNENCRYPTED =
-            "Accepts a backup without a key, such as one of release 0.1.0. Nothing proves who wrote it.";
+            "Accepts a backup that was made without a key. Nothing proves who wrote it.";
 
     private Path file(InstallPaths paths) {
         return given == null ? paths.backupKey() : given;

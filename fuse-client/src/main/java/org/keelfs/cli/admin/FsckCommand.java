@@ -12,7 +12,6 @@ import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.TerminalLine;
 import org.keelfs.cli.session.AdminOptions;
-import org.keelfs.report.UpgradeReport;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.MetadataProto.FsckFinding;
 import org.keelfs.wire.proto.MetadataProto.FsckReply;
@@ -107,9 +106,7 @@ public final class FsckCommand implements Callable<Integer> {
         var findings = new ArrayList<FindingLine>();
         var line = new TerminalLine();
         try (var server = admin.connect()) {
-            if ((deep || punchHoles) && UpgradeReport.hasOldLeader(server.status())) {
-                onOldLeader();
-            }
+
             FsckReply reply = server.call(Rpcs.FSCK, request.build());
             while (true) {
                 line.show("");
@@ -157,15 +154,6 @@ public final class FsckCommand implements Callable<Integer> {
             }
             return reply.getLeft() == 0 ? ExitCode.OK : ExitCode.UNHEALTHY;
         }
-    }
-
-    private void onOldLeader() {
-        if (punchHoles) {
-            throw new CliException(
-                    ExitCode.FAILURE, "--punch-holes needs upgraded metadata servers");
-        }
-        System.err.println(
-                "warning: the leader is not upgraded yet, so --deep reads only packs, and no replicas");
     }
 
     private static String summary(FsckReply reply, int found) {

@@ -233,15 +233,13 @@ final class MetadataBackup implements Callable<Integer> {
                         "the backup has the state of "
                                 + Instant.ofEpochMilli(last.getHold().getCreatedMs()));
             }
-            return last.hasHold()
-                    ? server.call(
-                                    Rpcs.BACKUP_HOLD,
-                                    BackupHoldRequest.newBuilder()
-                                            .setConfirm(last.getHold())
-                                            .setNightly(nightly)
-                                            .build())
-                            .getInexact()
-                    : "not all metadata servers are upgraded";
+            return server.call(
+                            Rpcs.BACKUP_HOLD,
+                            BackupHoldRequest.newBuilder()
+                                    .setConfirm(last.getHold())
+                                    .setNightly(nightly)
+                                    .build())
+                    .getInexact();
         } finally {
             Files.deleteIfExists(unfinished);
         }

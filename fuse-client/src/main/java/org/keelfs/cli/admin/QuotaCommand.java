@@ -15,7 +15,6 @@ import org.keelfs.cli.session.UnitOptions;
 import org.keelfs.cli.session.VolumePath;
 import org.keelfs.report.QuotaReport;
 import org.keelfs.report.Units;
-import org.keelfs.report.UpgradeReport;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.QuotaRow;
 import org.keelfs.wire.proto.QuotaProto.SetQuotaReply;
@@ -96,13 +95,7 @@ public final class QuotaCommand {
         /** Tries the directory as a path in the volume first, and then as a path on a mount. */
         void send(AdminOptions admin, SetQuotaRequest request) throws Exception {
             try (var server = admin.connect()) {
-                if (((request.getKeepsSize() && request.getSize() == 0)
-                                || (request.getKeepsFiles() && request.getFiles() == 0))
-                        && UpgradeReport.hasOldLeader(server.status())) {
-                    throw new CliException(
-                            ExitCode.USAGE,
-                            "until the metadata servers are upgraded, name both limits: --size or --no-size, and --files or --no-files");
-                }
+
                 SetQuotaReply reply = server.call(Rpcs.SET_QUOTA, request);
                 VolumePath path = VolumePath.onMount(directory);
                 if (reply.getErrno() == 0) {

@@ -6,7 +6,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -86,16 +85,11 @@ final class ClusterInvite implements Callable<Integer> {
             description = "How long the token is valid; default: " + MINUTES + "m.")
     int minutes = MINUTES;
 
-    /** The option of release 0.1.0. */
-    @Option(names = "--minutes", hidden = true)
-    @Nullable Integer oldMinutes;
-
     @Mixin HostRights rights = new HostRights();
     @Mixin final BackupKeyOption backupKey = new BackupKeyOption();
 
     @Override
     public Integer call() throws Exception {
-        minutes = Objects.requireNonNullElse(oldMinutes, minutes);
         if (!client && !volumes.isEmpty()) {
             throw new CliException(ExitCode.USAGE, "--volume needs --client");
         }

@@ -134,11 +134,7 @@ public record LoginClient(LoginToken token) {
                         key.key());
         WalletValue wallet = decrypt(password, reply.getWallet());
         files.keep(address(reply.getGroup()), admitted, identity, wallet);
-        if (request.getLogin().getEndsLogins() && !reply.getEndedLogins()) {
-            throw new CliException(
-                    ExitCode.FAILURE,
-                    "your password is changed, but your other logins go on: change it again when the metadata servers are upgraded, or ask an administrator for a reset");
-        }
+
         return new OpenWallet(password, reply.getWallet(), wallet, identity.authority());
     }
 

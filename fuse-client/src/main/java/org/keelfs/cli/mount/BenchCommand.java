@@ -7,12 +7,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Comparator;
-import java.util.Objects;
 import java.util.SplittableRandom;
 import java.util.concurrent.Callable;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.session.UnitOptions;
@@ -43,10 +41,6 @@ public final class BenchCommand implements Callable<Integer> {
             description = "Size of the big file; default: 256M.")
     int sizeMib = 256;
 
-    /** The option of release 0.1.0. */
-    @Option(names = "--size-mib", hidden = true)
-    @Nullable Integer oldSizeMib;
-
     @Option(
             names = "--files",
             paramLabel = "N",
@@ -73,7 +67,6 @@ public final class BenchCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        sizeMib = Objects.requireNonNullElse(oldSizeMib, sizeMib);
         if (sizeMib < 1 || files < 1 || operations < 1) {
             throw new CliException(ExitCode.USAGE, "sizes and numbers are at least 1");
         }

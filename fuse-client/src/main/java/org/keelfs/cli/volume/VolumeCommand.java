@@ -6,7 +6,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.Arrays;
-import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.AtomicFile;
@@ -81,10 +80,6 @@ public final class VolumeCommand {
                 description = "Size of a chunk, a power of two from 1M to 64M; default: 64M.")
         int chunkMib = CHUNK_MIB;
 
-        /** The option of release 0.1.0. */
-        @Option(names = "--chunk-mib", hidden = true)
-        @Nullable Integer oldChunkMib;
-
         @Option(
                 names = "--owner",
                 paramLabel = "UID:GID",
@@ -106,7 +101,6 @@ public final class VolumeCommand {
 
         @Override
         public Integer call() throws Exception {
-            chunkMib = Objects.requireNonNullElse(oldChunkMib, chunkMib);
             if (replicas < 1 || replicas > 7 || chunkMib < 1 || chunkMib > 64) {
                 throw new CliException(
                         ExitCode.USAGE, "--replicas takes 1 to 7, and --chunk-size 1M to 64M");

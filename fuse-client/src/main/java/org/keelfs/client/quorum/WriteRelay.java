@@ -21,7 +21,7 @@ import org.keelfs.register.RegisterRequest;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
-import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.GarbledFrameException;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.PushTags;
@@ -30,7 +30,6 @@ import org.keelfs.wire.SectorAnswer;
 import org.keelfs.wire.proto.NodeProto.PushTag;
 import org.keelfs.wire.proto.NodeProto.SectorBatchReply;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
-import org.keelfs.wire.proto.RelayProto.PushReply;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -189,7 +188,7 @@ public final class WriteRelay {
                                 List.of(run.bytes().retain()),
                                 RelayPolicy.PUSH_MS);
         var _ =
-                call.thenApply(WriteRelay::decodePush)
+                call.thenApply(reply -> reply.take(Rpcs.PUSH))
                         .orTimeout(next.deadlineMs, TimeUnit.MILLISECONDS)
                         .whenComplete(
                                 (reply, thrown) -> {
@@ -212,18 +211,6 @@ public final class WriteRelay {
 
     private synchronized void onPushEnded(int bytes) {
         pushedBytes -= bytes;
-    }
-
-    private static PushReply decodePush(RpcReply reply) {
-        try {
-            PushReply decoded = reply.decode(PushReply.parser());
-            if (!decoded.getById()) {
-                throw new RpcException(RpcStatus.REFUSED, "it is not upgraded yet");
-            }
-            return decoded;
-        } finally {
-            reply.release();
-        }
     }
 
     private void onPushed(NextPush push, List<Integer> reached) {

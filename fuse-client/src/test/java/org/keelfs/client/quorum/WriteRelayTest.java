@@ -58,7 +58,7 @@ final class WriteRelayTest {
         HONEST,
         CHANGES_BYTES,
         ONLY_CLAIMS,
-        IS_OLD,
+
         REACHES_NOBODY,
         REFUSES,
         NEVER_ANSWERS
@@ -135,7 +135,7 @@ final class WriteRelayTest {
 
         private CompletableFuture<RpcReply> onPush(PushRequest push, ByteString bytes) {
             park(push.getId(), bytes);
-            var reply = PushReply.newBuilder().setById(conduct != Conduct.IS_OLD);
+            var reply = PushReply.newBuilder();
             for (PushTarget target : push.getTargetsList()) {
                 switch (conduct) {
                     case HONEST -> relays.get(target.getNode() - 1).park(push.getId(), bytes);
@@ -145,7 +145,7 @@ final class WriteRelayTest {
                                             push.getId(),
                                             ByteString.copyFromUtf8("?")
                                                     .concat(bytes.substring(1)));
-                    case ONLY_CLAIMS, IS_OLD -> {}
+                    case ONLY_CLAIMS -> {}
                     case REACHES_NOBODY -> {
                         return reply(reply.build());
                     }

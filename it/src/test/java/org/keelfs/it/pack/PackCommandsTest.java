@@ -65,7 +65,7 @@ final class PackCommandsTest {
     void putPacksAndGetChecksAlsoWithANodeDown() {
         run(
                 """
-            k volume create small --chunk-mib 1
+            k volume create small --chunk-size 1M
             seq 200000 | { head -c 1M; cat >/dev/null; } >text
             { cat text text; head -c 1200K /dev/zero; head -c 1500001 /dev/urandom; } >original
             k put - a/file --volume small --parity xor --lz4 --dedup <original

@@ -107,12 +107,7 @@ final class KeptStoresTest {
 
     @Test
     void theBackupHasAllRows(@TempDir Path unpacked) throws IOException {
-        // Release 0.1.0 has no backup key.
-        Path keyFile = kept.resolve("secret/backup.key");
-        BackupKey key =
-                Files.exists(keyFile)
-                        ? new BackupKey(bytes(Files.readString(keyFile).strip()))
-                        : null;
+        var key = new BackupKey(bytes(Files.readString(kept.resolve("secret/backup.key")).strip()));
         BackupFile.verify(kept.resolve("backup.zip"));
         BackupFile.unpack(kept.resolve("backup.zip"), key, unpacked);
         assertRows(unpacked.resolve(BackupFile.STORE));
@@ -125,9 +120,9 @@ final class KeptStoresTest {
             assertFiles(tables);
             assertFeatures(tables);
             assertPeople(tables);
-            // Since 0.2.0, a backup holds its chunks with a hidden snapshot.
+            // A backup holds its chunks with a hidden snapshot.
             assertEquals(
-                    archive.endsWith("0.1.0.tar.xz") ? 0 : 1,
+                    1,
                     tables.snapshots().of(volume(tables, "main").id()).stream()
                             .filter(SnapshotRow::isHeld)
                             .count());

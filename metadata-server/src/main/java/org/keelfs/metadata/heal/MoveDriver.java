@@ -21,7 +21,6 @@ import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
-import org.keelfs.base.Release;
 import org.keelfs.metadata.layout.CapabilityIssuer;
 import org.keelfs.metadata.layout.Layouts;
 import org.keelfs.metadata.log.MetadataLog;
@@ -240,23 +239,11 @@ final class MoveDriver {
      */
     private CompletableFuture<Boolean> scrub(ChunkId chunk, NodeId node) {
         RpcClient client = links.to(node);
-        String release =
-                nodes.node(node) instanceof NodeTable.Node known ? known.report().release() : "";
+
         if (client == null) {
             return notConnected(node);
         }
-        if (release.isEmpty()) {
-            return CompletableFuture.failedFuture(
-                    new FsException(
-                            Errno.EAGAIN,
-                            NodeNames.in(nodes).of(node) + " has sent no heartbeat yet"));
-        }
-        // Release 0.1.0 answers without reading. Such a node may have been down when the change was
-        // ordered.
-        if (release.equals(Release.FIRST)) {
-            return CompletableFuture.failedFuture(
-                    new FsException(Errno.EAGAIN, "first upgrade " + NodeNames.in(nodes).of(node)));
-        }
+
         return client.call(
                         Rpcs.INSPECT_CHUNKS,
                         InspectChunksRequest.newBuilder()

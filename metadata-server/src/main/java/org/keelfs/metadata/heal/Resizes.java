@@ -19,7 +19,6 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
 import org.keelfs.namespace.Restores;
 import org.keelfs.schema.ChunkRow;
-import org.keelfs.schema.MetadataFormat;
 import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.MessageLimits;
@@ -207,12 +206,7 @@ public final class Resizes {
                             .setReplicas(volume.replicas())
                             .setResizing(volume.resizing() != 0)
                             .setFragile(hasNodes && volume.replicas() < VolumeRow.SAFE_REPLICAS)
-                            // Nobody can confirm the number before the upgrade allows it.
-                            .setIntended(
-                                    volume.replicasChosen()
-                                            || volume.isPrivate()
-                                            || !context.log()
-                                                    .read(MetadataFormat::isAtLeastPrevious));
+                            .setIntended(volume.replicasChosen() || volume.isPrivate());
             if (passOf(volume) instanceof ResizePass pass) {
                 one.setChunks(pass.chunks)
                         .setChunksLeft(pass.left)

@@ -647,7 +647,7 @@ public final class NodeTable {
                         .setAlive(isAlive(id, nowNs));
         Node node = nodes.get(id);
         if (node != null) {
-            // A mount of release 0.1.0 knows no revocations, so it gets no port.
+            // Without a port, not even a mount that has missed the revocation can connect.
             replica.setName(node.row.name())
                     .setHost(node.row.host())
                     .setPort(isRevoked(node) ? 0 : node.row.port());

@@ -63,9 +63,6 @@ public final class RaftMember implements AutoCloseable {
 
     private static final long WATCH_MS = 100;
 
-    /** The heap of release 0.1.0, which does not report it. */
-    private static final int FIXED_HEAP_MIB = 160;
-
     private static final long TRANSFER_MS = 2_000;
 
     static final long SNAPSHOT_MS = 30_000;
@@ -319,11 +316,8 @@ public final class RaftMember implements AutoCloseable {
                 .setDiskFull(state.getDiskFull())
                 .setSyncMs(state.getSyncMs())
                 .setFormat(state.getFormat())
-                .setRelease(heard == null ? "" : Release.reported(state.getRelease()))
-                .setHeapMib(
-                        heard != null && state.getHeapMib() == 0
-                                ? FIXED_HEAP_MIB
-                                : state.getHeapMib())
+                .setRelease(state.getRelease())
+                .setHeapMib(state.getHeapMib())
                 .setLastErrorMs(state.getLastErrorMs())
                 .build();
     }

@@ -129,8 +129,7 @@ public final class BackupHolds {
         FsException.require(policy.count() > 0, Errno.EPERM, "the setting backup-holds is 0");
         FsException.require(
                 !log.read(Restores::isPending), Errno.EPERM, "a restore is not accepted yet");
-        FsException.require(
-                !marks.areMostOld(), Errno.EPERM, "most storage nodes are not upgraded yet");
+
         FsException.require(
                 log.read(Holds::state).getHoldsCount() < HOLDS_MAX,
                 Errno.EPERM,
@@ -283,11 +282,7 @@ public final class BackupHolds {
                             state.getNightly()
                                     && policy.alertAfterMs() > 0
                                     && ageMs > policy.alertAfterMs())
-                    // An upgrade waits for a healthy cluster, and no new backup would help.
-                    .setInexact(
-                            policy.count() > 0 && !marks.areMostOld()
-                                    ? state.getLast().getInexact()
-                                    : "");
+                    .setInexact(policy.count() > 0 ? state.getLast().getInexact() : "");
         }
         if (!state.getFailure().isEmpty() && nowMs() - state.getFailedMs() < FAILURE_SHOWN_MS) {
             status.setFailure(state.getFailedBy() + " has failed: " + state.getFailure());

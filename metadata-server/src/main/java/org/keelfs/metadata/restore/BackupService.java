@@ -15,9 +15,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.backup.BackupFile;
-import org.keelfs.base.Errno;
 import org.keelfs.base.FileTrees;
-import org.keelfs.base.FsException;
 import org.keelfs.crypto.BackupKey;
 import org.keelfs.metadata.log.CallAnswers;
 import org.keelfs.metadata.log.MetadataLog;
@@ -27,7 +25,6 @@ import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.Rpcs;
-import org.keelfs.schema.MetadataFormat;
 import org.keelfs.wire.proto.MetadataProto.BackupReply;
 import org.keelfs.wire.proto.MetadataProto.BackupRequest;
 import org.keelfs.wire.proto.MetadataProto.SetBackupKeyReply;
@@ -102,11 +99,6 @@ public final class BackupService implements AutoCloseable {
         var _ = new BackupKey(text);
         return log.submitSynced(
                 tables -> {
-                    // A leader of release 0.1.0 would put the key into a plain backup.
-                    FsException.require(
-                            MetadataFormat.isAtLeastPrevious(tables),
-                            Errno.EAGAIN,
-                            "first upgrade all metadata servers");
                     tables.authority().putBackupKey(text);
                     return SetBackupKeyReply.getDefaultInstance();
                 });
@@ -155,7 +147,7 @@ public final class BackupService implements AutoCloseable {
             try {
                 directory = Files.createTempDirectory(Files.createDirectories(checkpoints), "");
                 Path store = directory.resolve(BackupFile.STORE);
-                if (request.getHolds() && log.read(MetadataFormat::isAtLeastPrevious)) {
+                if (request.getHolds()) {
                     reply.setHold(held.make(store, request.getNightly() ? checkpoints : null));
                 } else {
                     log.checkpoint(store);

@@ -6,7 +6,6 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.keelfs.base.InvariantViolation;
-import org.keelfs.schema.MetadataFormat;
 import org.keelfs.schema.Tables;
 import org.keelfs.wire.proto.BackupProto.BackupHold;
 import org.keelfs.wire.proto.BackupProto.BackupHold.State;
@@ -42,7 +41,7 @@ public final class Holds {
         BackupState before = state(tables);
         BackupState.Builder next = before.toBuilder();
         change.accept(next);
-        boolean changes = !next.build().equals(before) && MetadataFormat.isAtLeastPrevious(tables);
+        boolean changes = !next.build().equals(before);
         if (changes) {
             tables.snapshots().putBackups(next.build().toByteArray());
         }

@@ -9,7 +9,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -62,11 +61,8 @@ public final class LogMarks {
     /** The nodes that have shown a genuine mark. */
     private final Set<Integer> shown = new HashSet<>();
 
-    /**
-     * The holds in the durable mark of each node, by its last heartbeat. Empty: the node has
-     * release 0.1.0.
-     */
-    private final Map<NodeId, Optional<HoldList>> stored = new HashMap<>();
+    /** The holds in the durable mark of each node, by its last heartbeat. */
+    private final Map<NodeId, HoldList> stored = new HashMap<>();
 
     private CompletableFuture<LogMark> last = new CompletableFuture<>();
 
@@ -153,14 +149,10 @@ public final class LogMarks {
 
     /** A registered node has sent a heartbeat. */
     public void onHeartbeat(NodeId node, HeartbeatRequest request) {
-        stored.put(
-                node,
-                request.hasStoredHolds()
-                        ? Optional.of(request.getStoredHolds())
-                        : Optional.empty());
+        stored.put(node, request.getStoredHolds());
     }
 
-    private long count(Predicate<Optional<HoldList>> which) {
+    private long count(Predicate<HoldList> which) {
         return present()
                 .map(node -> stored.get(node.row().id()))
                 .filter(Objects::nonNull)
@@ -170,14 +162,7 @@ public final class LogMarks {
 
     /** Whether most nodes have stored a mark in which this hold is released. */
     boolean doMostDeny(long hold) {
-        return 2 * count(mark -> mark.isPresent() && Holds.denies(mark.get(), hold))
-                > present().count();
-    }
-
-    /** Whether so many nodes have release 0.1.0 that no hold could be released. */
-    boolean areMostOld() {
-        long old = count(Optional::isEmpty);
-        return old > 0 && 2 * old >= present().count();
+        return 2 * count(mark -> Holds.denies(mark, hold)) > present().count();
     }
 
     /** A mark for this store. Completes when the log is durable up to here. */

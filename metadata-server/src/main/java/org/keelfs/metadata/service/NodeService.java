@@ -11,7 +11,6 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Endpoints;
 import org.keelfs.base.Plural;
-import org.keelfs.base.Release;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.layout.Epochs;
 import org.keelfs.metadata.gc.ChunkReports;
@@ -278,7 +277,7 @@ public final class NodeService {
 
     private static NodeReport report(HeartbeatRequest request, Set<ChunkId> unreadable) {
         return new NodeReport(
-                Release.reported(request.getRelease()),
+                request.getRelease(),
                 plausible(request.getTotalBytes()),
                 plausible(request.getFreeBytes()),
                 request.getFileSystemId(),

@@ -38,7 +38,6 @@ import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
-import org.keelfs.schema.MetadataFormat;
 import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.RightsCodec;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionReply;
@@ -380,7 +379,7 @@ public final class SessionService {
 
     /** A mount says so with each renewal, because its session may be older than the format. */
     private void allowSuspension(SessionId id) {
-        if (!leases.table().isResumable(id) && log.read(MetadataFormat::isAtLeastPrevious)) {
+        if (!leases.table().isResumable(id)) {
             var _ = log.submit(tables -> Suspensions.allow(tables, id));
             leases.table().allowSuspension(id, 0);
         }

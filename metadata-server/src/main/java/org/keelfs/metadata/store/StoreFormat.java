@@ -15,7 +15,7 @@ import org.keelfs.schema.MetadataFormat;
  */
 final class StoreFormat {
     private static final List<String> KNOWN =
-            IntStream.rangeClosed(MetadataFormat.OLDEST, MetadataFormat.NEWEST)
+            IntStream.rangeClosed(MetadataFormat.PREVIOUS, MetadataFormat.NEWEST)
                     .mapToObj(Integer::toString)
                     .toList();
 
@@ -48,10 +48,12 @@ final class StoreFormat {
                                     ? " has format " + found
                                     : " has no format number")
                             + ", and this program reads only the formats "
-                            + MetadataFormat.OLDEST
+                            + MetadataFormat.PREVIOUS
                             + " to "
                             + MetadataFormat.NEWEST
-                            + ": use the build of Keelfs that wrote the store");
+                            + (found.equals(Integer.toString(MetadataFormat.PREVIOUS - 1))
+                                    ? ": run release 0.2.0 on all metadata servers first"
+                                    : ": use the build of Keelfs that wrote the store"));
         }
     }
 
@@ -61,7 +63,7 @@ final class StoreFormat {
             return;
         }
         Files.createDirectories(directory);
-        write(directory, MetadataFormat.OLDEST);
+        write(directory, MetadataFormat.PREVIOUS);
     }
 
     static void write(Path directory, int format) throws IOException {

@@ -3,7 +3,6 @@ package org.keelfs.metadata.volume;
 import java.util.concurrent.CompletableFuture;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.base.Release;
 import org.keelfs.metadata.log.CallAnswers;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeTable;
@@ -13,7 +12,6 @@ import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.Rpcs;
-import org.keelfs.schema.MetadataFormat;
 import org.keelfs.schema.QuotaAccount;
 import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeRow;
@@ -54,22 +52,12 @@ public record ReplicaCountService(ServiceContext context, NodeTable nodes, LogMa
                 replicas >= 1 && replicas <= MessageLimits.REPLICAS_MAX,
                 Errno.EINVAL,
                 "replicas must be 1 to " + MessageLimits.REPLICAS_MAX);
-        FsException.require(
-                MetadataFormat.isAtLeastPrevious(tables),
-                Errno.EAGAIN,
-                "first upgrade all metadata servers");
+
         FsException.require(
                 volume.replicas() == replicas || volume.replicas() == request.getOldReplicas(),
                 Errno.EBUSY,
                 "another command has just changed the number of replicas");
-        // A node of release 0.1.0 does not scrub on request.
-        FsException.require(
-                replicas >= volume.replicas()
-                        || nodes.all().stream()
-                                .filter(node -> !node.row().gone())
-                                .noneMatch(node -> node.report().release().equals(Release.FIRST)),
-                Errno.EAGAIN,
-                "first upgrade all storage nodes");
+
         if (replicas > volume.replicas()) {
             long nowNs = context.clock().nanoTime();
             long usable =

@@ -69,6 +69,8 @@ class RocksStoreTest {
         assertRefused("has format 2");
         Files.writeString(format, "99\n");
         assertRefused("has format 99");
+        Files.writeString(format, "11\n");
+        assertRefused("has format 11", "run release 0.2.0 on all metadata servers first");
         Files.delete(format);
         assertRefused("has no format number");
     }
@@ -76,7 +78,7 @@ class RocksStoreTest {
     @Test
     void onlyTheSwitchLocksTheLastReleaseOut() throws IOException {
         try (RocksStore store = RocksStore.open(directory, StoreBudget.SMALL)) {
-            assertEquals("11\n", Files.readString(directory.resolve("format")));
+            assertEquals("12\n", Files.readString(directory.resolve("format")));
             var _ = store.change(new RaiseFormatTransaction()::apply);
             assertEquals("13\n", Files.readString(directory.resolve("format")));
         }
@@ -87,7 +89,7 @@ class RocksStoreTest {
     void theStoreAndItsCheckpointsKeepTheFormatOfTheLastRelease(@TempDir Path copies)
             throws IOException {
         try (RocksStore store = RocksStore.open(directory, StoreBudget.SMALL)) {
-            assertEquals("11\n", formatOfCheckpoint(store, copies.resolve("first")));
+            assertEquals("12\n", formatOfCheckpoint(store, copies.resolve("first")));
             var _ =
                     store.change(
                             tables -> {
@@ -98,10 +100,9 @@ class RocksStoreTest {
             assertEquals("12\n", formatOfCheckpoint(store, copies.resolve("second")));
         }
         try (RocksStore store = RocksStore.open(directory, StoreBudget.SMALL)) {
-            assertEquals(true, store.read(MetadataFormat::isAtLeastPrevious));
             assertEquals(false, store.read(MetadataFormat::isNewest));
             var _ = store.change(new RaiseFormatTransaction()::apply);
-            assertEquals(true, store.read(MetadataFormat::isAtLeastPrevious));
+
             assertEquals(true, store.read(MetadataFormat::isNewest));
             assertEquals("13\n", formatOfCheckpoint(store, copies.resolve("third")));
         }
@@ -113,6 +114,10 @@ class RocksStoreTest {
     }
 
     private void assertRefused(String reason) throws IOException {
+        assertRefused(reason, "use the build of Keelfs that wrote the store");
+    }
+
+    private void assertRefused(String reason, String remedy) throws IOException {
         List<Path> before = files();
         var refusal =
                 assertThrows(
@@ -123,7 +128,8 @@ class RocksStoreTest {
                         + directory
                         + " "
                         + reason
-                        + ", and this program reads only the formats 11 to 13: use the build of Keelfs that wrote the store",
+                        + ", and this program reads only the formats 12 to 13: "
+                        + remedy,
                 refusal.getMessage());
         assertEquals(before, files());
     }

@@ -14,7 +14,6 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.node.index.ChunkIndex;
 import org.keelfs.node.store.SectorStore;
 import org.keelfs.node.store.StoreFailedException;
-import org.keelfs.register.Digest;
 import org.keelfs.replica.ReplicaClient;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcException;
@@ -28,11 +27,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Brings a replica to this node on orders of the metadata server (R9). The first order copies what
- * the chunk has, while programs use it. The second one seals the chunk on its new replica set; only
- * a leader of release 0.1.0 sends it. A third kind of order repairs the damaged sectors of a
- * member. A fourth one lets a member catch up (R7). A fifth one rebuilds a fragment of a pack. Any
- * thread; the executor runs the orders.
+ * Brings a replica to this node on orders of the metadata server (R9). An order copies a chunk
+ * while programs use it, repairs the damaged sectors of a member, lets a member catch up (R7), or
+ * rebuilds a fragment of a pack. Thread-safe; the executor runs the orders.
  */
 public final class ReplicaPuller implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaPuller.class);
@@ -44,7 +41,7 @@ public final class ReplicaPuller implements AutoCloseable {
     private final Scrubber scrubber;
     private final Executor executor;
     private final Executor small;
-    private final Executor sealing;
+
     private final ReplicaClient peers;
     private final Consumer<Throwable> onFatal;
 
@@ -53,7 +50,6 @@ public final class ReplicaPuller implements AutoCloseable {
     /**
      * @param executor runs orders, which take seconds
      * @param small runs the orders for small chunks, all at a time
-     * @param sealing runs the seals for readers, which must not wait behind a copy
      * @param connect makes a client for the node of a replica
      * @param onFatal called for bugs: the process has to halt
      */
@@ -63,7 +59,6 @@ public final class ReplicaPuller implements AutoCloseable {
             Scrubber scrubber,
             Executor executor,
             Executor small,
-            Executor sealing,
             Function<Replica, RpcClient> connect,
             Consumer<Throwable> onFatal) {
         this.store = store;
@@ -79,7 +74,7 @@ public final class ReplicaPuller implements AutoCloseable {
         this.scrubber = scrubber;
         this.executor = executor;
         this.small = small;
-        this.sealing = sealing;
+
         this.peers = new ReplicaClient(connect, new SealPermits());
         this.onFatal = onFatal;
     }
@@ -92,12 +87,12 @@ public final class ReplicaPuller implements AutoCloseable {
     /** Takes an order. Never waits. */
     public void onOrder(RpcRequest request) {
         var order = request.decode(MoveChunkRequest.parser());
-        if (!order.getRepairSectors() && !order.getOnlySeal()) {
+        if (!order.getRepairSectors()) {
             recent.add(order.getChunk(), System.nanoTime());
         }
         Executor moving = order.getSmall() ? small : executor;
         try {
-            (order.getOnlySeal() ? sealing : moving).execute(() -> answer(request, order));
+            moving.execute(() -> answer(request, order));
         } catch (RejectedExecutionException e) {
             request.fail(RpcStatus.BUSY, "too many chunks are being copied to this node");
         }
@@ -148,16 +143,11 @@ public final class ReplicaPuller implements AutoCloseable {
             if (order.getCatchUp()) {
                 return reply.setCaughtUp(copy.catchUp()).setBytes(copy.bytes()).build();
             }
-            if (order.getToCount() != 0) {
-                Digest sealed = peers.seal(order, onProgress);
-                reply.getDigestBuilder().setHigh(sealed.high()).setLow(sealed.low());
-            } else if (!order.getRepairSectors() && !copy.run()) {
+            if (!order.getRepairSectors() && !copy.run()) {
                 return reply.setLarge(true).build();
             }
-            if (!order.getOnlySeal()) {
-                // A source may have lost sectors that another replica has.
-                copy.repairSectors(reply);
-            }
+            // A source may have lost sectors that another replica has.
+            copy.repairSectors(reply);
         } catch (FsException | RpcException | StoreFailedException | BudgetExceededException e) {
             limited.say(e.getClass(), chunk + " does not come here yet: " + e.getMessage());
             reply.setRefused(String.valueOf(e.getMessage()));

@@ -347,7 +347,7 @@ final class ChunkEntry {
         for (int i = 0; i < parts; i++) {
             entry.staging(in.getLong()).decode(in);
         }
-        entry.forEachMap(map -> entry.dirty |= map.hasDirtyPages());
+
         if (in.hasRemaining()) {
             entry.pack = new PackName(in.getLong(), new Digest(in.getLong(), in.getLong()));
         }

@@ -10,13 +10,11 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.LongConsumer;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
-import org.keelfs.base.Plural;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.node.store.GroupCommit;
@@ -120,17 +118,12 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
 
     @Override
     public void load(LiveBytes live) {
-        var converted = new AtomicLong();
+
         this.live = live;
         file.forEach(
                 (bytes, chunk) -> {
                     var entry = ChunkEntry.decode(file, chunk, bytes);
-                    if (entry.dirty) {
-                        file.write(entry.takeChanges()); // A long map of format 8.
-                        if (converted.getAndIncrement() == 0) {
-                            LOG.info("Converting the index of release 0.1.0");
-                        }
-                    }
+
                     entry.countLive(live);
                     families.onLoaded(entry);
                     noteDamage(entry);
@@ -144,9 +137,6 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
                         onLoading.run();
                     }
                 });
-        if (converted.get() > 0) {
-            LOG.info("The index of {} is converted", Plural.of(converted.get(), "chunk"));
-        }
     }
 
     @Override

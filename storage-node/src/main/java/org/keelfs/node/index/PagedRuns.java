@@ -72,10 +72,6 @@ final class PagedRuns {
         return damagedSectors;
     }
 
-    boolean hasDirtyPages() {
-        return dirty != 0;
-    }
-
     /** Heap of the pages in memory. */
     long bytes() {
         long bytes = (long) pages.length * Integer.BYTES;
@@ -246,7 +242,10 @@ final class PagedRuns {
         }
     }
 
-    /** Fills a new map. A long map of format 8 gets its pages, all dirty. */
+    /**
+     * Fills a new map. A long map may have no pages yet, if release 0.2.0 was stopped while it
+     * converted an older index. It gets them at its next write.
+     */
     void decode(ByteBuffer in) {
         if (in.mark().getInt() == PAGED) {
             pages = new RunMap[Long.SIZE];
@@ -255,7 +254,6 @@ final class PagedRuns {
         } else {
             pages[0] = RunMap.decode(in.reset());
             damagedSectors = peek(0).damagedSectors();
-            splitIfLong();
         }
     }
 

@@ -4,8 +4,6 @@ import com.google.protobuf.ByteString;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FairBudget;
@@ -13,12 +11,10 @@ import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
-import org.keelfs.wire.PushHash;
 
 /**
  * Pushed runs that wait for their WRITE. A run is kept under its client and the id of its push. The
- * tag in the WRITE then proves the bytes. A run of a 0.1.0 mount is kept under the SHA-256 that
- * this node has computed. Thread-safe.
+ * tag in the WRITE then proves the bytes. Thread-safe.
  */
 public final class ParkedBytes {
     /** One client gets half of this, which is more than its pushes in flight. */
@@ -53,32 +49,17 @@ public final class ParkedBytes {
     }
 
     /**
-     * Keeps the bytes. Without an id, it hashes them on the executor first.
+     * Keeps the bytes until a WRITE names their id.
      *
      * @param subject of the client's certificate
-     * @return completes when a WRITE can find the bytes
      * @throws RpcException BUSY when the client's share is used up
      */
-    CompletableFuture<Void> park(
-            ByteString subject, ByteString id, PayloadBuffer bytes, Executor hashers) {
+    void park(ByteString subject, ByteString id, PayloadBuffer bytes) {
         if (!budget.take(subject, bytes.length())) {
             throw new RpcException(RpcStatus.BUSY, "too many pushed bytes wait for their writes");
         }
         bytes.retain();
-        if (!id.isEmpty()) {
-            keep(new RunName(subject, id), bytes);
-            return CompletableFuture.allOf();
-        }
-        try {
-            return CompletableFuture.runAsync(
-                    () -> keep(new RunName(subject, PushHash.of(bytes.bytes())), bytes), hashers);
-        } catch (RejectedExecutionException e) {
-            free(subject, bytes);
-            throw new RpcException(RpcStatus.BUSY, "the node stops");
-        }
-    }
-
-    private void keep(RunName name, PayloadBuffer bytes) {
+        var name = new RunName(subject, id);
         var run = new ParkedRun(bytes, new CompletableFuture<>());
         if (runs.putIfAbsent(name, run) != null) {
             free(name.subject, bytes);
@@ -96,8 +77,7 @@ public final class ParkedBytes {
     }
 
     /**
-     * Takes out the bytes of this id or hash, until {@link #onAnswered}. Null: the client has
-     * pushed none.
+     * Takes out the bytes of this id, until {@link #onAnswered}. Null: the client has pushed none.
      *
      * @throws RpcException BUSY when too many writes of the client are unanswered
      */

@@ -8,7 +8,6 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.rpc.RpcException;
@@ -37,19 +36,16 @@ public final class PushService {
     private final ServerClock clock;
     private final ParkedBytes parked;
     private final NodeDirectory directory;
-    private final Executor hashers;
 
     public PushService(
             CapabilityVerifier verifier,
             ServerClock clock,
             ParkedBytes parked,
-            NodeDirectory directory,
-            Executor hashers) {
+            NodeDirectory directory) {
         this.verifier = verifier;
         this.clock = clock;
         this.parked = parked;
         this.directory = directory;
-        this.hashers = hashers;
     }
 
     /** Takes a PUSH, on its connection's event loop. Throws REFUSED or BUSY. */
@@ -62,8 +58,8 @@ public final class PushService {
             throw new RpcException(RpcStatus.REFUSED, "a push of " + bytes.length() + " bytes");
         }
         Capability capability = allowed(push, request);
+        parked.park(capability.getCertificate(), push.getId(), bytes);
         var steps = new ArrayList<CompletableFuture<?>>();
-        steps.add(parked.park(capability.getCertificate(), push.getId(), bytes, hashers));
         Set<Integer> reached = ConcurrentHashMap.newKeySet();
         for (PushTarget target : push.getTargetsList()) {
             steps.add(
@@ -77,7 +73,7 @@ public final class PushService {
                                         request.reply(
                                                 PushReply.newBuilder()
                                                         .addAllReached(reached)
-                                                        .setById(!push.getId().isEmpty())
+                                                        .setById(true)
                                                         .setHeldUs(
                                                                 SectorFrame.microsSince(arrivedNs))
                                                         .build()));
@@ -105,14 +101,6 @@ public final class PushService {
             return Capability.parseFrom(signed.getCapability()).getCertificate();
         } catch (InvalidProtocolBufferException e) {
             throw new RpcException(RpcStatus.REFUSED, "a garbled capability");
-        }
-    }
-
-    private static boolean isParkedById(RpcReply reply) {
-        try {
-            return reply.decode(PushReply.parser()).getById();
-        } finally {
-            reply.release();
         }
     }
 
@@ -146,11 +134,10 @@ public final class PushService {
                                                     MessageLimits.FORWARD_MS);
                                     var _ = done.whenComplete((_, _) -> call.cancel(false));
                                     var _ =
-                                            call.thenApply(PushService::isParkedById)
+                                            call.thenAccept(RpcReply::release)
                                                     .whenComplete(
-                                                            (byId, failure) -> {
-                                                                if (failure == null
-                                                                        && (byId || id.isEmpty())) {
+                                                            (_, failure) -> {
+                                                                if (failure == null) {
                                                                     done.complete(true);
                                                                 } else {
                                                                     done.cancel(false);

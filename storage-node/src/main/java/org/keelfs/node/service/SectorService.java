@@ -132,14 +132,11 @@ public final class SectorService {
      */
     public void onSectors(RpcRequest request, Executor hashers) {
         var batch = request.decode(SectorBatchRequest.parser());
-        if (batch.getPushed().isEmpty() && !batch.hasPushTag()) {
+        if (!batch.hasPushTag()) {
             onBatch(request, batch);
             return;
         }
-        PayloadBuffer pushed =
-                parked.take(
-                        request.peer().subject(),
-                        batch.hasPushTag() ? batch.getPushTag().getId() : batch.getPushed());
+        PayloadBuffer pushed = parked.take(request.peer().subject(), batch.getPushTag().getId());
         if (pushed == null) {
             request.reply(NO_BYTES);
             return;
@@ -154,8 +151,7 @@ public final class SectorService {
 
     private void onPushed(PushedRequest request, SectorBatchRequest batch) {
         try {
-            if (!batch.hasPushTag()
-                    || PushTags.matches(batch.getPushTag(), request.payload().bytes())) {
+            if (PushTags.matches(batch.getPushTag(), request.payload().bytes())) {
                 onBatch(request, batch);
             } else {
                 request.reply(NO_BYTES);

@@ -68,9 +68,6 @@ public record StoreIdentity(
      */
     private static final int FORMAT = 9;
 
-    /** Of release 0.1.0. Its index has no pages, and is converted at the start. */
-    private static final int OLDEST_FORMAT = 8;
-
     private static final int RANDOM_BYTES = 16;
     private static final long NO_END = -1;
 
@@ -191,15 +188,15 @@ public record StoreIdentity(
             throw damaged();
         }
         int format = in.getInt();
-        if (format < OLDEST_FORMAT || format > FORMAT) {
+        if (format != FORMAT) {
             throw new IOException(
                     "the store has format "
                             + format
-                            + ", and this program reads only formats "
-                            + OLDEST_FORMAT
-                            + " to "
+                            + ", and this program reads only format "
                             + FORMAT
-                            + ": use the build of Keelfs that wrote the store");
+                            + (format == FORMAT - 1
+                                    ? ": run release 0.2.0 on it first"
+                                    : ": use the build of Keelfs that wrote the store"));
         }
         boolean logDamaged = in.getInt() != 0;
         byte[] identity = new byte[RANDOM_BYTES];

@@ -11,7 +11,6 @@ import org.keelfs.buffer.BufferPool;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
-import org.keelfs.wire.PushHash;
 
 final class ParkedBytesTest {
     @Test
@@ -21,11 +20,7 @@ final class ParkedBytesTest {
             PayloadBuffer bytes = pool.allocate(128 << 10);
             for (int i = 0; i < 2; i++) {
                 parked.park(
-                                ByteString.copyFromUtf8("client"),
-                                ByteString.EMPTY,
-                                bytes,
-                                Runnable::run)
-                        .join();
+                        ByteString.copyFromUtf8("client"), ByteString.copyFromUtf8("id"), bytes);
             }
             bytes.release();
             Awaitility.await().until(() -> parked.bytes() == 0 && pool.bytesInUse() == 0);
@@ -39,11 +34,11 @@ final class ParkedBytesTest {
             var parked = new ParkedBytes();
             var client = ByteString.copyFromUtf8("client");
             PayloadBuffer bytes = pool.allocate(1 << 20);
-            ByteString hash = PushHash.of(bytes.bytes());
+            var id = ByteString.copyFromUtf8("id");
             Runnable write =
                     () -> {
-                        parked.park(client, ByteString.EMPTY, bytes, Runnable::run).join();
-                        assertNotNull(parked.take(client, hash));
+                        parked.park(client, id, bytes);
+                        assertNotNull(parked.take(client, id));
                     };
             for (int i = 0; i < 63; i++) {
                 write.run();
