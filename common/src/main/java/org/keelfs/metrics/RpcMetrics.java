@@ -2,10 +2,9 @@ package org.keelfs.metrics;
 
 import java.util.Locale;
 import java.util.Map;
-import java.util.stream.Stream;
 import org.keelfs.metrics.Meters.Sample;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcStatistics;
+import org.keelfs.rpc.Rpcs;
 
 /** Metrics of a transport, the same in every process. */
 public final class RpcMetrics {
@@ -18,7 +17,7 @@ public final class RpcMetrics {
         meters.counters(
                 Metric.RPC_CALLS,
                 () ->
-                        Stream.of(RpcMethod.values())
+                        Rpcs.all().stream()
                                 .map(
                                         method ->
                                                 new Sample(

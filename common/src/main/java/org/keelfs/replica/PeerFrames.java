@@ -16,9 +16,9 @@ import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.GarbledFrameException;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.RegisterCodec;
@@ -111,7 +111,7 @@ public final class PeerFrames {
         var encoded =
                 RegisterCodec.encodeRequests(
                         frame.stream().map(Asked::capability).toList(), operations);
-        return client.call(RpcMethod.SECTORS, encoded.message(), encoded.payload(), TIMEOUT_MS);
+        return client.call(Rpcs.SECTORS, encoded.message(), encoded.payload(), TIMEOUT_MS);
     }
 
     private void onEnded(List<Asked> frame, @Nullable RpcReply reply, @Nullable Throwable failure) {

@@ -38,7 +38,7 @@ final class CallFactory {
     }
 
     /** The header of a request, with a new id. */
-    RpcHeader.Builder header(RpcMethod method, MessageLite body) {
+    RpcHeader.Builder header(Rpc<?, ?> method, MessageLite body) {
         return RpcHeader.newBuilder()
                 .setKind(RpcHeader.Kind.REQUEST)
                 .setId(nextId.incrementAndGet())
@@ -47,7 +47,7 @@ final class CallFactory {
     }
 
     CompletableFuture<RpcReply> send(
-            RpcMethod method,
+            Rpc<?, ?> method,
             MessageLite body,
             List<PayloadBuffer> payload,
             long timeoutMs,

@@ -15,7 +15,7 @@ public abstract class ForwardingRequest implements RpcRequest {
     }
 
     @Override
-    public RpcMethod method() {
+    public Rpc<?, ?> method() {
         return inner.method();
     }
 

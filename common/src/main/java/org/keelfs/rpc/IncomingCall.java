@@ -23,7 +23,7 @@ final class IncomingCall implements RpcRequest {
 
     private final Link link;
     private final long id;
-    private final RpcMethod method;
+    private final Rpc<?, ?> method;
     private final byte[] body;
     private final PayloadBuffer payload;
     private final long deadlineNs;
@@ -37,7 +37,7 @@ final class IncomingCall implements RpcRequest {
     IncomingCall(
             Link link,
             long id,
-            RpcMethod method,
+            Rpc<?, ?> method,
             byte[] body,
             PayloadBuffer payload,
             long deadlineNs,
@@ -64,7 +64,7 @@ final class IncomingCall implements RpcRequest {
     }
 
     @Override
-    public RpcMethod method() {
+    public Rpc<?, ?> method() {
         return method;
     }
 

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A call of a {@link LeaderFinder} over all its attempts, and its result. Thread-safe. */
 final class LeaderCall extends CompletableFuture<RpcReply> {
-    private final RpcMethod method;
+    private final Rpc<?, ?> method;
     private final MessageLite body;
     private final long timeoutMs;
     private final Consumer<RpcReply> onReply;
@@ -22,7 +22,7 @@ final class LeaderCall extends CompletableFuture<RpcReply> {
      * @param aside whether it takes the second connection
      */
     LeaderCall(
-            RpcMethod method,
+            Rpc<?, ?> method,
             MessageLite body,
             long timeoutMs,
             Consumer<RpcReply> onReply,

@@ -151,13 +151,13 @@ public final class LeaderFinder implements RpcClient {
 
     @Override
     public CompletableFuture<RpcReply> call(
-            RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+            Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
         return begin(new LeaderCall(method, body, timeoutMs, _ -> {}, false), payload);
     }
 
     @Override
     public CompletableFuture<RpcReply> call(
-            RpcMethod method, MessageLite body, long timeoutMs, Consumer<RpcReply> onReply) {
+            Rpc<?, ?> method, MessageLite body, long timeoutMs, Consumer<RpcReply> onReply) {
         return begin(new LeaderCall(method, body, timeoutMs, onReply, false), List.of());
     }
 

@@ -1,6 +1,7 @@
 package org.keelfs.rpc;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.Message;
 import com.google.protobuf.MessageLite;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
@@ -179,12 +180,12 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
 
     @Override
     public CompletableFuture<RpcReply> call(
-            RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+            Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
         return outgoing.send(method, body, payload, timeoutMs, _ -> {}, this::submit);
     }
 
     @Override
-    public void tell(RpcMethod method, MessageLite body) {
+    public <Q extends Message> void tell(Rpc<Q, ?> method, Q body) {
         if (replyBytes.get() <= config.replyBytesMax()) {
             RpcHeader header = outgoing.header(method, body).setNoReply(true).build();
             var frame = counted(EncodedFrame.of(allocator(), header, body, List.of()));
@@ -378,7 +379,7 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
 
     private void onRequest(ByteBuf bytes, FrameCodec.Frame frame) throws GarbledFrameException {
         long id = frame.header().getId();
-        RpcMethod method = RpcMethod.of(frame.header().getMethod());
+        Rpc<?, ?> method = Rpcs.withNumber(frame.header().getMethod());
         if (incoming.containsKey(id)) {
             throw new GarbledFrameException("two requests with id " + id);
         }

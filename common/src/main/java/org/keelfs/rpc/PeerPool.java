@@ -44,13 +44,13 @@ final class PeerPool implements RpcClient {
 
     @Override
     public CompletableFuture<RpcReply> call(
-            RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+            Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
         return leastBusy().call(method, body, payload, timeoutMs, _ -> {});
     }
 
     @Override
     public CompletableFuture<RpcReply> call(
-            RpcMethod method, MessageLite body, long timeoutMs, Consumer<RpcReply> onReply) {
+            Rpc<?, ?> method, MessageLite body, long timeoutMs, Consumer<RpcReply> onReply) {
         return leastBusy().call(method, body, List.of(), timeoutMs, onReply);
     }
 

@@ -129,7 +129,7 @@ final class PeerSlot {
     }
 
     CompletableFuture<RpcReply> call(
-            RpcMethod method,
+            Rpc<?, ?> method,
             MessageLite body,
             List<PayloadBuffer> payload,
             long timeoutMs,

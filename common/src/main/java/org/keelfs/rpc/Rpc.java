@@ -8,7 +8,8 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 
 /**
- * One kind of call. {@link Rpcs} has all of them. Immutable.
+ * The declaration of one RPC. Each exists once, as a constant of {@link Rpcs}, so compare them with
+ * {@code ==}. Immutable.
  *
  * <p>The messages are named by their classes, so that a short command initializes only those that
  * it sends.
@@ -16,8 +17,7 @@ import org.keelfs.base.FsException;
  * @param <Q> the request
  * @param <R> the reply
  */
-public record Rpc<Q extends Message, R extends Message>(
-        RpcMethod method, Class<Q> request, Class<R> reply, Set<Trait> traits) {
+public final class Rpc<Q extends Message, R extends Message> {
     private static final ClassValue<Message> DEFAULTS =
             new ClassValue<>() {
                 @Override
@@ -47,12 +47,54 @@ public record Rpc<Q extends Message, R extends Message>(
         ONE_AT_A_TIME
     }
 
+    private final int number;
+    private final String name;
+    private final Class<Q> request;
+    private final Class<R> reply;
+    private final Callers callers;
+    private final Set<Trait> traits;
+
+    Rpc(
+            int number,
+            String name,
+            Class<Q> request,
+            Class<R> reply,
+            Callers callers,
+            Set<Trait> traits) {
+        this.number = number;
+        this.name = name;
+        this.request = request;
+        this.reply = reply;
+        this.callers = callers;
+        this.traits = traits;
+    }
+
+    /** The number that identifies the call on the wire. */
+    public int number() {
+        return number;
+    }
+
+    /** The name in audit records, metrics and traces, such as OPEN_SESSION. */
+    public String name() {
+        return name;
+    }
+
+    /** The type of the reply. */
+    public Class<R> reply() {
+        return reply;
+    }
+
+    Callers callers() {
+        return callers;
+    }
+
     /** Whether the server treats the call in this way. */
     public boolean has(Trait trait) {
         return traits.contains(trait);
     }
 
-    Parser<Q> requestParser() {
+    /** Decodes the bodies of requests. */
+    public Parser<Q> requestParser() {
         return parserOf(request);
     }
 
@@ -102,6 +144,6 @@ public record Rpc<Q extends Message, R extends Message>(
 
     @Override
     public String toString() {
-        return method.name();
+        return name;
     }
 }

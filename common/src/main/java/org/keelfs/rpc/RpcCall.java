@@ -20,7 +20,7 @@ final class RpcCall {
     private static final long EXTENSION_MAX_NS = TimeUnit.MINUTES.toNanos(30);
 
     private final long id;
-    private final RpcMethod method;
+    private final Rpc<?, ?> method;
     private final long timeoutNs;
     private final long beganNs = System.nanoTime();
     private final TransferProgress line;
@@ -48,7 +48,7 @@ final class RpcCall {
      */
     RpcCall(
             long id,
-            RpcMethod method,
+            Rpc<?, ?> method,
             long timeoutNs,
             TransferProgress line,
             EventLoop loop,

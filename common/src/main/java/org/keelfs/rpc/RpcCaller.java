@@ -17,14 +17,14 @@ public interface RpcCaller {
      * RpcReply} that the caller releases; its failure is an {@link RpcException}. Cancelling the
      * future cancels the call at the peer.
      *
-     * @param body of the type that {@link Rpcs} names
+     * @param body of the call's request type
      * @param payload sent behind the body, one piece after another, without a copy; the call takes
      *     over one count of each, also when it fails
      * @param timeoutMs from now, and anew from each progress of the connection; the peer learns it
      *     too
      */
     CompletableFuture<RpcReply> call(
-            RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs);
+            Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs);
 
     /**
      * The same without payload, for a caller that needs the order of messages.
@@ -33,18 +33,13 @@ public interface RpcCaller {
      *     the same connection is handled; on the event loop, which it must not block
      */
     default CompletableFuture<RpcReply> call(
-            RpcMethod method, MessageLite body, long timeoutMs, Consumer<RpcReply> onReply) {
+            Rpc<?, ?> method, MessageLite body, long timeoutMs, Consumer<RpcReply> onReply) {
         return call(method, body, List.of(), timeoutMs)
                 .thenApply(
                         reply -> {
                             onReply.accept(reply);
                             return reply;
                         });
-    }
-
-    /** The same without payload. */
-    default CompletableFuture<RpcReply> call(RpcMethod method, MessageLite body, long timeoutMs) {
-        return call(method, body, List.of(), timeoutMs);
     }
 
     /**
@@ -55,7 +50,7 @@ public interface RpcCaller {
      */
     default <Q extends Message, R extends Message> CompletableFuture<R> call(
             Rpc<Q, R> rpc, Q request, long timeoutMs) {
-        return call(rpc.method(), request, timeoutMs).thenApply(reply -> reply.take(rpc));
+        return call(rpc, request, List.of(), timeoutMs).thenApply(reply -> reply.take(rpc));
     }
 
     /**
@@ -66,7 +61,7 @@ public interface RpcCaller {
     default <Q extends Message, R extends Message> R callAndWait(
             Rpc<Q, R> rpc, Q request, long timeoutMs) throws InterruptedException {
         try {
-            return call(rpc.method(), request, timeoutMs).get().take(rpc);
+            return call(rpc, request, List.of(), timeoutMs).get().take(rpc);
         } catch (ExecutionException e) {
             if (e.getCause() instanceof RpcException failure) {
                 throw failure;

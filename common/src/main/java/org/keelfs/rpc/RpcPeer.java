@@ -1,7 +1,7 @@
 package org.keelfs.rpc;
 
 import com.google.protobuf.ByteString;
-import com.google.protobuf.MessageLite;
+import com.google.protobuf.Message;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
 
@@ -26,7 +26,7 @@ public interface RpcPeer extends RpcCaller {
      * Sends a request that gets no reply, in order with all other messages. Never blocks. The
      * request is dropped when the connection has ended, or the peer has too much to read.
      */
-    void tell(RpcMethod method, MessageLite body);
+    <Q extends Message> void tell(Rpc<Q, ?> method, Q body);
 
     /** Address for logs. */
     String address();

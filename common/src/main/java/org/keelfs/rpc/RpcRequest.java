@@ -11,7 +11,7 @@ import org.keelfs.security.tls.Role;
  * releases the payload with the answer: a handler that needs it longer retains it.
  */
 public interface RpcRequest {
-    RpcMethod method();
+    Rpc<?, ?> method();
 
     /**
      * The body.

@@ -2,7 +2,7 @@ package org.keelfs.rpc;
 
 import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
-import java.util.EnumMap;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
@@ -10,13 +10,11 @@ import org.keelfs.base.Invariant;
 
 /** The handler of each call of a server. Filled before the server listens, then only read. */
 public final class RpcRoutes {
-    private final Map<RpcMethod, Function<RpcRequest, Runnable>> routes =
-            new EnumMap<>(RpcMethod.class);
+    private final Map<Rpc<?, ?>, Function<RpcRequest, Runnable>> routes = new HashMap<>();
 
     /** Adds the only handler of a method. */
-    public <M extends Message> void add(Rpc<M, ?> type, BiConsumer<RpcRequest, M> handler) {
-        RpcMethod method = type.method();
-        Parser<M> parser = type.requestParser();
+    public <M extends Message> void add(Rpc<M, ?> method, BiConsumer<RpcRequest, M> handler) {
+        Parser<M> parser = method.requestParser();
         Invariant.check(!routes.containsKey(method), "two handlers of one method");
         routes.put(
                 method,

@@ -8,7 +8,7 @@ import java.util.concurrent.atomic.LongAdder;
 public final class RpcStatistics {
     private final AtomicLong connections = new AtomicLong();
     private final AtomicLong unansweredBytes = new AtomicLong();
-    private final ConcurrentHashMap<RpcMethod, LongAdder> calls = new ConcurrentHashMap<>();
+    private final ConcurrentHashMap<Rpc<?, ?>, LongAdder> calls = new ConcurrentHashMap<>();
     private final LongAdder requests = new LongAdder();
     private final LongAdder refused = new LongAdder();
     private final LongAdder busy = new LongAdder();
@@ -28,7 +28,7 @@ public final class RpcStatistics {
     }
 
     /** Calls of this method that were sent. */
-    public long calls(RpcMethod method) {
+    public long calls(Rpc<?, ?> method) {
         LongAdder sent = calls.get(method);
         return sent == null ? 0 : sent.sum();
     }
@@ -66,7 +66,7 @@ public final class RpcStatistics {
         connections.decrementAndGet();
     }
 
-    void onCall(RpcMethod method) {
+    void onCall(Rpc<?, ?> method) {
         calls.computeIfAbsent(method, _ -> new LongAdder()).increment();
     }
 

@@ -1,15 +1,28 @@
 package org.keelfs.rpc;
 
+import static org.keelfs.rpc.Callers.toClient;
+import static org.keelfs.rpc.Callers.toMetadataServer;
+import static org.keelfs.rpc.Callers.toRaftPort;
+import static org.keelfs.rpc.Callers.toStorageNode;
 import static org.keelfs.rpc.Rpc.Trait.ONE_AT_A_TIME;
 import static org.keelfs.rpc.Rpc.Trait.REPORTS_ON_NODES;
 import static org.keelfs.rpc.Rpc.Trait.ROUTINE;
 import static org.keelfs.rpc.Rpc.Trait.WAITS_FOR_NODES;
+import static org.keelfs.security.tls.Role.ADMIN;
+import static org.keelfs.security.tls.Role.CLIENT;
+import static org.keelfs.security.tls.Role.METADATA;
+import static org.keelfs.security.tls.Role.NODE;
+import static org.keelfs.security.tls.Role.PERSON;
 
 import com.google.protobuf.Message;
-import java.util.EnumMap;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Invariant;
 import org.keelfs.wire.proto.AuditProto.AuditReadReply;
 import org.keelfs.wire.proto.AuditProto.AuditReadRequest;
 import org.keelfs.wire.proto.AuditProto.AuditVerifyReply;
@@ -165,450 +178,797 @@ import org.keelfs.wire.proto.VolumesProto.VolumeRemoveRequest;
 import org.keelfs.wire.proto.VolumesProto.VolumeSetRequest;
 
 /**
- * All calls with the types of their messages. {@link RpcAuthority} says which role may make each
- * one.
+ * Declares every RPC: its number on the wire, its name, its messages, who may call it, and how the
+ * metadata server treats it. A number is never used for another call. A name must not change
+ * either, because audit records and metrics contain it.
  */
 public final class Rpcs {
-    private static final Map<RpcMethod, Rpc<?, ?>> ALL = new EnumMap<>(RpcMethod.class);
+    private static final List<Rpc<?, ?>> ALL = new ArrayList<>();
+    private static final Map<Integer, Rpc<?, ?>> BY_NUMBER = new HashMap<>();
 
-    /** Client to metadata server. */
+    /** Opens a session on a volume, for a mount or a command. */
     public static final Rpc<OpenSessionRequest, OpenSessionReply> OPEN_SESSION =
-            add(
-                    RpcMethod.OPEN_SESSION,
+            declare(
+                    1,
+                    "OPEN_SESSION",
                     OpenSessionRequest.class,
                     OpenSessionReply.class,
+                    toMetadataServer(CLIENT, PERSON),
                     WAITS_FOR_NODES);
 
-    /** Client to metadata server. */
+    /** Keeps a session and its leases alive. */
     public static final Rpc<RenewRequest, RenewReply> RENEW =
-            add(RpcMethod.RENEW, RenewRequest.class, RenewReply.class);
+            declare(
+                    2,
+                    "RENEW",
+                    RenewRequest.class,
+                    RenewReply.class,
+                    toMetadataServer(CLIENT, PERSON));
 
-    /** Client to metadata server. */
+    /** Ends a session, and releases its leases and file locks. */
     public static final Rpc<CloseSessionRequest, CloseSessionReply> CLOSE_SESSION =
-            add(RpcMethod.CLOSE_SESSION, CloseSessionRequest.class, CloseSessionReply.class);
+            declare(
+                    3,
+                    "CLOSE_SESSION",
+                    CloseSessionRequest.class,
+                    CloseSessionReply.class,
+                    toMetadataServer(CLIENT, PERSON));
 
-    /** Client to metadata server. */
+    /** Applies a batch of namespace commands, in order and at most once. */
     public static final Rpc<SubmitRequest, SubmitReply> SUBMIT =
-            add(RpcMethod.SUBMIT, SubmitRequest.class, SubmitReply.class, ROUTINE);
+            declare(
+                    4,
+                    "SUBMIT",
+                    SubmitRequest.class,
+                    SubmitReply.class,
+                    toMetadataServer(CLIENT, PERSON),
+                    ROUTINE);
 
-    /** Client to metadata server. */
+    /** Resolves a name in a directory. */
     public static final Rpc<LookupRequest, LookupReply> LOOKUP =
-            add(RpcMethod.LOOKUP, LookupRequest.class, LookupReply.class);
+            declare(
+                    6,
+                    "LOOKUP",
+                    LookupRequest.class,
+                    LookupReply.class,
+                    toMetadataServer(CLIENT, PERSON));
 
-    /** Client to metadata server. */
+    /** Reads an inode. */
     public static final Rpc<GetInodeRequest, GetInodeReply> GET_INODE =
-            add(RpcMethod.GET_INODE, GetInodeRequest.class, GetInodeReply.class, ROUTINE);
+            declare(
+                    7,
+                    "GET_INODE",
+                    GetInodeRequest.class,
+                    GetInodeReply.class,
+                    toMetadataServer(CLIENT, PERSON),
+                    ROUTINE);
 
-    /** Client to metadata server. */
+    /** Reads one page of a directory's entries. */
     public static final Rpc<ReadDirectoryRequest, ReadDirectoryReply> READ_DIRECTORY =
-            add(
-                    RpcMethod.READ_DIRECTORY,
+            declare(
+                    8,
+                    "READ_DIRECTORY",
                     ReadDirectoryRequest.class,
                     ReadDirectoryReply.class,
+                    toMetadataServer(CLIENT, PERSON),
                     ROUTINE);
 
-    /** Client to metadata server. */
+    /** Acquires the lease on an inode. Waits for the recall of conflicting leases. */
     public static final Rpc<AcquireLeaseRequest, AcquireLeaseReply> ACQUIRE_LEASE =
-            add(
-                    RpcMethod.ACQUIRE_LEASE,
+            declare(
+                    9,
+                    "ACQUIRE_LEASE",
                     AcquireLeaseRequest.class,
                     AcquireLeaseReply.class,
+                    toMetadataServer(CLIENT, PERSON),
                     ROUTINE);
 
-    /** Client to metadata server. */
+    /** Acquires the leases on several inodes in one round trip. */
     public static final Rpc<AcquireLeasesRequest, AcquireLeasesReply> ACQUIRE_LEASES =
-            add(
-                    RpcMethod.ACQUIRE_LEASES,
+            declare(
+                    114,
+                    "ACQUIRE_LEASES",
                     AcquireLeasesRequest.class,
                     AcquireLeasesReply.class,
+                    toMetadataServer(CLIENT, PERSON),
                     ROUTINE);
 
-    /** Client to metadata server. */
+    /** Tells a restarted server or a new leader which leases the session still holds. */
     public static final Rpc<ReclaimLeasesRequest, ReclaimLeasesReply> RECLAIM_LEASES =
-            add(
-                    RpcMethod.RECLAIM_LEASES,
+            declare(
+                    115,
+                    "RECLAIM_LEASES",
                     ReclaimLeasesRequest.class,
                     ReclaimLeasesReply.class,
+                    toMetadataServer(CLIENT, PERSON),
                     ROUTINE);
 
-    /** Client to metadata server. Release 0.2.0 refuses it. */
+    /**
+     * Tells the server which storage nodes a mount's write-back is waiting for. Release 0.2.0
+     * refuses it.
+     */
     public static final Rpc<NeededNodesRequest, NeededNodesReply> NEEDED_NODES =
-            add(RpcMethod.NEEDED_NODES, NeededNodesRequest.class, NeededNodesReply.class, ROUTINE);
+            declare(
+                    129,
+                    "NEEDED_NODES",
+                    NeededNodesRequest.class,
+                    NeededNodesReply.class,
+                    toMetadataServer(CLIENT, PERSON),
+                    ROUTINE);
 
-    /** Client to metadata server. Waits for recalls. */
+    /** Begins to resume a suspended session. Waits for recalls. */
     public static final Rpc<ResumeRequest, ResumeReply> BEGIN_RESUME =
-            add(RpcMethod.BEGIN_RESUME, ResumeRequest.class, ResumeReply.class, ROUTINE);
+            declare(
+                    116,
+                    "BEGIN_RESUME",
+                    ResumeRequest.class,
+                    ResumeReply.class,
+                    toMetadataServer(CLIENT, PERSON),
+                    ROUTINE);
 
-    /** Client to metadata server. */
+    /** Completes the resumption of a suspended session. */
     public static final Rpc<ResumeRequest, ResumeReply> RESUME =
-            add(RpcMethod.RESUME, ResumeRequest.class, ResumeReply.class, ROUTINE);
+            declare(
+                    117,
+                    "RESUME",
+                    ResumeRequest.class,
+                    ResumeReply.class,
+                    toMetadataServer(CLIENT, PERSON),
+                    ROUTINE);
 
-    /** Admin to metadata server. */
+    /** Ends another client's session by force. */
     public static final Rpc<EvictSessionRequest, EvictSessionReply> EVICT_SESSION =
-            add(
-                    RpcMethod.EVICT_SESSION,
+            declare(
+                    118,
+                    "EVICT_SESSION",
                     EvictSessionRequest.class,
                     EvictSessionReply.class,
+                    toMetadataServer(ADMIN),
                     WAITS_FOR_NODES);
 
-    /** Client to metadata server. */
+    /** Returns or downgrades a lease. */
     public static final Rpc<ReturnLeaseRequest, ReturnLeaseReply> RETURN_LEASE =
-            add(RpcMethod.RETURN_LEASE, ReturnLeaseRequest.class, ReturnLeaseReply.class, ROUTINE);
-
-    /** Client to metadata server. */
-    public static final Rpc<ReturnLeasesRequest, ReturnLeasesReply> RETURN_LEASES =
-            add(
-                    RpcMethod.RETURN_LEASES,
-                    ReturnLeasesRequest.class,
-                    ReturnLeasesReply.class,
+            declare(
+                    10,
+                    "RETURN_LEASE",
+                    ReturnLeaseRequest.class,
+                    ReturnLeaseReply.class,
+                    toMetadataServer(CLIENT, PERSON),
                     ROUTINE);
 
-    /** Client to metadata server. */
+    /** Returns or downgrades several leases. */
+    public static final Rpc<ReturnLeasesRequest, ReturnLeasesReply> RETURN_LEASES =
+            declare(
+                    113,
+                    "RETURN_LEASES",
+                    ReturnLeasesRequest.class,
+                    ReturnLeasesReply.class,
+                    toMetadataServer(CLIENT, PERSON),
+                    ROUTINE);
+
+    /** Gets the replicas, epochs and capabilities of a file's chunks, and allocates new chunks. */
     public static final Rpc<LayoutRequest, LayoutReply> LAYOUT =
-            add(RpcMethod.LAYOUT, LayoutRequest.class, LayoutReply.class, WAITS_FOR_NODES);
+            declare(
+                    11,
+                    "LAYOUT",
+                    LayoutRequest.class,
+                    LayoutReply.class,
+                    toMetadataServer(CLIENT, PERSON),
+                    WAITS_FOR_NODES);
 
-    /** Client to metadata server. */
+    /** Reports that the client has sealed chunks in their new epochs. */
     public static final Rpc<SealedRequest, SealedReply> SEALED =
-            add(RpcMethod.SEALED, SealedRequest.class, SealedReply.class, ROUTINE);
+            declare(
+                    12,
+                    "SEALED",
+                    SealedRequest.class,
+                    SealedReply.class,
+                    toMetadataServer(CLIENT, PERSON),
+                    ROUTINE);
 
-    /** Client to metadata server. */
+    /** Gets the capacity and usage for statfs(2). */
     public static final Rpc<StatfsRequest, StatfsReply> STATFS =
-            add(RpcMethod.STATFS, StatfsRequest.class, StatfsReply.class, ROUTINE);
+            declare(
+                    13,
+                    "STATFS",
+                    StatfsRequest.class,
+                    StatfsReply.class,
+                    toMetadataServer(CLIENT, PERSON),
+                    ROUTINE);
 
-    /** Metadata server to client, on the client's connection. */
+    /** Asks a client to return leases. */
     public static final Rpc<RecallRequest, RecallReply> RECALL =
-            add(RpcMethod.RECALL, RecallRequest.class, RecallReply.class);
+            declare(14, "RECALL", RecallRequest.class, RecallReply.class, toClient());
 
-    /** Admin to metadata server. */
+    /** Creates, describes or lists volumes. The handler checks who may create one. */
     public static final Rpc<VolumeRequest, VolumeReply> VOLUME =
-            add(RpcMethod.VOLUME, VolumeRequest.class, VolumeReply.class);
+            declare(
+                    15,
+                    "VOLUME",
+                    VolumeRequest.class,
+                    VolumeReply.class,
+                    toMetadataServer(CLIENT, ADMIN, PERSON));
 
-    /** Admin to metadata server. */
+    /** Gets the state of the cluster, for {@code keelfs status} and the dashboard. */
     public static final Rpc<StatusRequest, StatusReply> STATUS =
-            add(
-                    RpcMethod.STATUS,
+            declare(
+                    16,
+                    "STATUS",
                     StatusRequest.class,
                     StatusReply.class,
+                    toMetadataServer(CLIENT, ADMIN),
                     ROUTINE,
                     REPORTS_ON_NODES);
 
-    /** Node to metadata server. */
+    /** Registers a storage node's store after a start or a reconnection. */
     public static final Rpc<RegisterNodeRequest, RegisterNodeReply> REGISTER_NODE =
-            add(
-                    RpcMethod.REGISTER_NODE,
+            declare(
+                    17,
+                    "REGISTER_NODE",
                     RegisterNodeRequest.class,
                     RegisterNodeReply.class,
+                    toMetadataServer(NODE),
                     ROUTINE);
 
-    /** Node to metadata server. */
+    /** Reports a storage node's liveness, capacity and disk health. */
     public static final Rpc<HeartbeatRequest, HeartbeatReply> HEARTBEAT =
-            add(RpcMethod.HEARTBEAT, HeartbeatRequest.class, HeartbeatReply.class, ROUTINE);
+            declare(
+                    18,
+                    "HEARTBEAT",
+                    HeartbeatRequest.class,
+                    HeartbeatReply.class,
+                    toMetadataServer(NODE),
+                    ROUTINE);
 
-    /** Client or node to node, with payload. */
+    /**
+     * Runs a batch of operations on sectors, with their data as payload. The metadata server uses
+     * it to fence and seal chunks.
+     */
     public static final Rpc<SectorBatchRequest, SectorBatchReply> SECTORS =
-            add(RpcMethod.SECTORS, SectorBatchRequest.class, SectorBatchReply.class);
+            declare(
+                    19,
+                    "SECTORS",
+                    SectorBatchRequest.class,
+                    SectorBatchReply.class,
+                    toStorageNode(CLIENT, NODE, METADATA, PERSON));
 
-    /** Metadata server to node. */
+    /** Deletes replicas. */
     public static final Rpc<DropChunksRequest, DropChunksReply> DROP_CHUNKS =
-            add(RpcMethod.DROP_CHUNKS, DropChunksRequest.class, DropChunksReply.class);
+            declare(
+                    20,
+                    "DROP_CHUNKS",
+                    DropChunksRequest.class,
+                    DropChunksReply.class,
+                    toStorageNode(METADATA));
 
-    /** Node to metadata server. */
+    /** Lists the replicas that a storage node has, so that the server can find orphans. */
     public static final Rpc<ChunkReportRequest, ChunkReportReply> CHUNK_REPORT =
-            add(
-                    RpcMethod.CHUNK_REPORT,
+            declare(
+                    21,
+                    "CHUNK_REPORT",
                     ChunkReportRequest.class,
                     ChunkReportReply.class,
+                    toMetadataServer(NODE),
                     ROUTINE,
                     ONE_AT_A_TIME);
 
-    /** File locks. Never waits. */
+    /** Acquires, releases or tests file locks. Never waits. */
     public static final Rpc<LockRequest, LockReply> LOCK =
-            add(RpcMethod.LOCK, LockRequest.class, LockReply.class, ROUTINE);
+            declare(
+                    22,
+                    "LOCK",
+                    LockRequest.class,
+                    LockReply.class,
+                    toMetadataServer(CLIENT, PERSON),
+                    ROUTINE);
 
-    /** Metadata server to client, on the client's connection. */
+    /** Notifies a client about a file lock that it holds or is waiting for. */
     public static final Rpc<LockNoticeRequest, LockNoticeReply> LOCK_NOTICE =
-            add(RpcMethod.LOCK_NOTICE, LockNoticeRequest.class, LockNoticeReply.class);
+            declare(23, "LOCK_NOTICE", LockNoticeRequest.class, LockNoticeReply.class, toClient());
 
-    /** Admin to metadata server. */
+    /** Removes a storage node whose store will not come back. */
     public static final Rpc<RemoveNodeRequest, NodeReply> REMOVE_NODE =
-            add(RpcMethod.REMOVE_NODE, RemoveNodeRequest.class, NodeReply.class, WAITS_FOR_NODES);
+            declare(
+                    90,
+                    "REMOVE_NODE",
+                    RemoveNodeRequest.class,
+                    NodeReply.class,
+                    toMetadataServer(ADMIN),
+                    WAITS_FOR_NODES);
 
-    /** Metadata server to node. */
+    /** Tells a storage node to copy, repair or catch up its replica of a chunk. */
     public static final Rpc<MoveChunkRequest, MoveChunkReply> MOVE_CHUNK =
-            add(RpcMethod.MOVE_CHUNK, MoveChunkRequest.class, MoveChunkReply.class);
+            declare(
+                    91,
+                    "MOVE_CHUNK",
+                    MoveChunkRequest.class,
+                    MoveChunkReply.class,
+                    toStorageNode(METADATA));
 
-    /** Admin to metadata server. */
+    /** Begins or ends the draining, replacement or maintenance of a storage node. */
     public static final Rpc<ChangeNodeRequest, NodeReply> CHANGE_NODE =
-            add(RpcMethod.CHANGE_NODE, ChangeNodeRequest.class, NodeReply.class, WAITS_FOR_NODES);
+            declare(
+                    92,
+                    "CHANGE_NODE",
+                    ChangeNodeRequest.class,
+                    NodeReply.class,
+                    toMetadataServer(ADMIN),
+                    WAITS_FOR_NODES);
 
-    /** Admin to metadata server: records the rack and host that a node claims. */
+    /** Records the rack and host that a storage node claims. */
     public static final Rpc<AcceptNodeRequest, NodeReply> ACCEPT_NODE =
-            add(RpcMethod.ACCEPT_NODE, AcceptNodeRequest.class, NodeReply.class, WAITS_FOR_NODES);
+            declare(
+                    300,
+                    "ACCEPT_NODE",
+                    AcceptNodeRequest.class,
+                    NodeReply.class,
+                    toMetadataServer(ADMIN),
+                    WAITS_FOR_NODES);
 
-    /** Admin to metadata server. */
+    /** Pauses or resumes healing, or sets its rate limit. */
     public static final Rpc<HealRequest, HealReply> HEAL =
-            add(RpcMethod.HEAL, HealRequest.class, HealReply.class);
+            declare(95, "HEAL", HealRequest.class, HealReply.class, toMetadataServer(ADMIN));
 
-    /** Admin to metadata server. */
+    /** Starts a consistency check, or gets its next findings. */
     public static final Rpc<FsckRequest, FsckReply> FSCK =
-            add(RpcMethod.FSCK, FsckRequest.class, FsckReply.class, REPORTS_ON_NODES);
+            declare(
+                    93,
+                    "FSCK",
+                    FsckRequest.class,
+                    FsckReply.class,
+                    toMetadataServer(ADMIN),
+                    REPORTS_ON_NODES);
 
-    /** Admin to metadata server. */
+    /** Creates an invitation with which a host can join the cluster. */
     public static final Rpc<InviteRequest, InviteReply> INVITE =
-            add(RpcMethod.INVITE, InviteRequest.class, InviteReply.class, WAITS_FOR_NODES);
+            declare(
+                    96,
+                    "INVITE",
+                    InviteRequest.class,
+                    InviteReply.class,
+                    toMetadataServer(ADMIN),
+                    WAITS_FOR_NODES);
 
-    /** Admin to metadata server. */
+    /** Revokes the certificates of a name. */
     public static final Rpc<RevokeRequest, RevokeReply> REVOKE =
-            add(RpcMethod.REVOKE, RevokeRequest.class, RevokeReply.class, WAITS_FOR_NODES);
+            declare(
+                    97,
+                    "REVOKE",
+                    RevokeRequest.class,
+                    RevokeReply.class,
+                    toMetadataServer(ADMIN),
+                    WAITS_FOR_NODES);
 
-    /** Every role to metadata server. */
+    /** Renews the caller's certificate. */
     public static final Rpc<RenewCertificateRequest, RenewCertificateReply> RENEW_CERTIFICATE =
-            add(
-                    RpcMethod.RENEW_CERTIFICATE,
+            declare(
+                    98,
+                    "RENEW_CERTIFICATE",
                     RenewCertificateRequest.class,
                     RenewCertificateReply.class,
+                    toMetadataServer(CLIENT, NODE, ADMIN, PERSON),
                     ONE_AT_A_TIME);
 
-    /** Admin to metadata server. */
+    /** Lists the issued certificates. */
     public static final Rpc<CertificatesRequest, CertificatesReply> CERTIFICATES =
-            add(
-                    RpcMethod.CERTIFICATES,
+            declare(
+                    99,
+                    "CERTIFICATES",
                     CertificatesRequest.class,
                     CertificatesReply.class,
+                    toMetadataServer(ADMIN),
                     ROUTINE);
 
-    /** Metadata server to the leader. */
+    /** Tells the leader about certificates that were issued on another metadata host. */
     public static final Rpc<RecordCertificatesRequest, RecordCertificatesReply>
             RECORD_CERTIFICATES =
-                    add(
-                            RpcMethod.RECORD_CERTIFICATES,
+                    declare(
+                            100,
+                            "RECORD_CERTIFICATES",
                             RecordCertificatesRequest.class,
                             RecordCertificatesReply.class,
+                            toMetadataServer(METADATA),
                             ROUTINE);
 
-    /** Client to metadata server. */
+    /** Gets the server's part of the explanation why a mount's calls are waiting. */
     public static final Rpc<ExplainRequest, ExplainReply> EXPLAIN =
-            add(RpcMethod.EXPLAIN, ExplainRequest.class, ExplainReply.class, ROUTINE);
+            declare(
+                    110,
+                    "EXPLAIN",
+                    ExplainRequest.class,
+                    ExplainReply.class,
+                    toMetadataServer(CLIENT, PERSON),
+                    ROUTINE);
 
-    /** Admin to metadata server. */
+    /** Gets a login link for the dashboard, or the token for the metrics. */
     public static final Rpc<DashboardRequest, DashboardReply> DASHBOARD =
-            add(RpcMethod.DASHBOARD, DashboardRequest.class, DashboardReply.class);
+            declare(
+                    111,
+                    "DASHBOARD",
+                    DashboardRequest.class,
+                    DashboardReply.class,
+                    toMetadataServer(ADMIN));
 
-    /** Admin to server and node, server to client. */
+    /** Gets diagnostic data from a process. The metadata server also sends it to clients. */
     public static final Rpc<DiagnoseRequest, DiagnoseReply> DIAGNOSE =
-            add(RpcMethod.DIAGNOSE, DiagnoseRequest.class, DiagnoseReply.class);
+            declare(
+                    112,
+                    "DIAGNOSE",
+                    DiagnoseRequest.class,
+                    DiagnoseReply.class,
+                    toMetadataServer(ADMIN).and(toStorageNode(ADMIN)));
 
-    /** Admin to metadata server. */
+    /** Reads the next piece of a metadata backup. */
     public static final Rpc<BackupRequest, BackupReply> BACKUP =
-            add(RpcMethod.BACKUP, BackupRequest.class, BackupReply.class, WAITS_FOR_NODES);
+            declare(
+                    130,
+                    "BACKUP",
+                    BackupRequest.class,
+                    BackupReply.class,
+                    toMetadataServer(ADMIN),
+                    WAITS_FOR_NODES);
 
-    /** Admin to metadata server. */
+    /** Confirms or releases the hold that keeps a backup's chunks from being deleted. */
     public static final Rpc<BackupHoldRequest, BackupHoldReply> BACKUP_HOLD =
-            add(
-                    RpcMethod.BACKUP_HOLD,
+            declare(
+                    132,
+                    "BACKUP_HOLD",
                     BackupHoldRequest.class,
                     BackupHoldReply.class,
+                    toMetadataServer(ADMIN),
                     WAITS_FOR_NODES);
 
-    /** A command with the certificate of a metadata server, to the leader. */
+    /**
+     * Sets the key that encrypts backups. The command uses a metadata server's certificate for it.
+     */
     public static final Rpc<SetBackupKeyRequest, SetBackupKeyReply> SET_BACKUP_KEY =
-            add(
-                    RpcMethod.SET_BACKUP_KEY,
+            declare(
+                    131,
+                    "SET_BACKUP_KEY",
                     SetBackupKeyRequest.class,
                     SetBackupKeyReply.class,
+                    toMetadataServer(METADATA),
                     WAITS_FOR_NODES);
 
-    /** Admin to metadata server. */
+    /** Changes users, groups or their roles on volumes. */
     public static final Rpc<ChangePeopleRequest, ChangePeopleReply> CHANGE_PEOPLE =
-            add(
-                    RpcMethod.CHANGE_PEOPLE,
+            declare(
+                    140,
+                    "CHANGE_PEOPLE",
                     ChangePeopleRequest.class,
                     ChangePeopleReply.class,
+                    toMetadataServer(ADMIN),
                     WAITS_FOR_NODES);
 
-    /** Admin to metadata server. */
+    /** Lists users and groups. */
     public static final Rpc<ListPeopleRequest, ListPeopleReply> LIST_PEOPLE =
-            add(RpcMethod.LIST_PEOPLE, ListPeopleRequest.class, ListPeopleReply.class, ROUTINE);
+            declare(
+                    141,
+                    "LIST_PEOPLE",
+                    ListPeopleRequest.class,
+                    ListPeopleReply.class,
+                    toMetadataServer(ADMIN),
+                    ROUTINE);
 
-    /** Client, user or admin to metadata server. */
+    /** Translates between the names of users and groups and their numeric ids. */
     public static final Rpc<ResolveNamesRequest, ResolveNamesReply> RESOLVE_NAMES =
-            add(
-                    RpcMethod.RESOLVE_NAMES,
+            declare(
+                    142,
+                    "RESOLVE_NAMES",
                     ResolveNamesRequest.class,
                     ResolveNamesReply.class,
+                    toMetadataServer(CLIENT, ADMIN, PERSON),
                     ROUTINE);
 
-    /** User to metadata server. */
+    /** Describes the calling user. */
     public static final Rpc<WhoAmIRequest, WhoAmIReply> WHO_AM_I =
-            add(RpcMethod.WHO_AM_I, WhoAmIRequest.class, WhoAmIReply.class, ROUTINE);
+            declare(
+                    143,
+                    "WHO_AM_I",
+                    WhoAmIRequest.class,
+                    WhoAmIReply.class,
+                    toMetadataServer(PERSON),
+                    ROUTINE);
 
-    /** User to metadata server. */
+    /** Reads the encrypted keys of a private volume. */
     public static final Rpc<ReadKeysRequest, ReadKeysReply> READ_KEYS =
-            add(
-                    RpcMethod.READ_KEYS,
+            declare(
+                    180,
+                    "READ_KEYS",
                     ReadKeysRequest.class,
                     ReadKeysReply.class,
+                    toMetadataServer(PERSON),
                     ROUTINE,
                     WAITS_FOR_NODES);
 
-    /** User to metadata server. */
+    /** Changes the members or the keys of a private volume. */
     public static final Rpc<ChangeKeysRequest, ChangeKeysReply> CHANGE_KEYS =
-            add(
-                    RpcMethod.CHANGE_KEYS,
+            declare(
+                    181,
+                    "CHANGE_KEYS",
                     ChangeKeysRequest.class,
                     ChangeKeysReply.class,
+                    toMetadataServer(PERSON),
                     ONE_AT_A_TIME,
                     WAITS_FOR_NODES);
 
-    /** Client to metadata server. */
+    /** Reserves quota headroom for a mount. */
     public static final Rpc<RoomRequest, RoomReply> ROOM =
-            add(RpcMethod.ROOM, RoomRequest.class, RoomReply.class, ROUTINE);
+            declare(
+                    190,
+                    "ROOM",
+                    RoomRequest.class,
+                    RoomReply.class,
+                    toMetadataServer(CLIENT, PERSON),
+                    ROUTINE);
 
-    /** Metadata server to client, on the client's connection. */
+    /** Notifies a client that its quota reservations must be refreshed. */
     public static final Rpc<QuotaNoticeRequest, QuotaNoticeReply> QUOTA_NOTICE =
-            add(RpcMethod.QUOTA_NOTICE, QuotaNoticeRequest.class, QuotaNoticeReply.class);
+            declare(
+                    191,
+                    "QUOTA_NOTICE",
+                    QuotaNoticeRequest.class,
+                    QuotaNoticeReply.class,
+                    toClient());
 
-    /** Admin to metadata server. */
+    /** Sets or removes a quota. */
     public static final Rpc<SetQuotaRequest, SetQuotaReply> SET_QUOTA =
-            add(RpcMethod.SET_QUOTA, SetQuotaRequest.class, SetQuotaReply.class);
+            declare(
+                    192,
+                    "SET_QUOTA",
+                    SetQuotaRequest.class,
+                    SetQuotaReply.class,
+                    toMetadataServer(ADMIN));
 
-    /** Admin to metadata server. */
+    /** Lists quotas with their usage. */
     public static final Rpc<ListQuotasRequest, ListQuotasReply> LIST_QUOTAS =
-            add(RpcMethod.LIST_QUOTAS, ListQuotasRequest.class, ListQuotasReply.class, ROUTINE);
+            declare(
+                    193,
+                    "LIST_QUOTAS",
+                    ListQuotasRequest.class,
+                    ListQuotasReply.class,
+                    toMetadataServer(ADMIN),
+                    ROUTINE);
 
-    /** Client to metadata server. */
+    /** Serializes large changes under a quota. Only mounts of release 0.2.0 send it. */
     public static final Rpc<QuotaTurnRequest, QuotaTurnReply> QUOTA_TURN =
-            add(RpcMethod.QUOTA_TURN, QuotaTurnRequest.class, QuotaTurnReply.class, ROUTINE);
+            declare(
+                    194,
+                    "QUOTA_TURN",
+                    QuotaTurnRequest.class,
+                    QuotaTurnReply.class,
+                    toMetadataServer(CLIENT, PERSON),
+                    ROUTINE);
 
-    /** Client to metadata server. */
+    /** Gets the capabilities to read an erasure-coded chunk. */
     public static final Rpc<OpenPackRequest, PackGrant> OPEN_PACK =
-            add(RpcMethod.OPEN_PACK, OpenPackRequest.class, PackGrant.class, WAITS_FOR_NODES);
+            declare(
+                    220,
+                    "OPEN_PACK",
+                    OpenPackRequest.class,
+                    PackGrant.class,
+                    toMetadataServer(CLIENT, PERSON),
+                    WAITS_FOR_NODES);
 
-    /** Client to metadata server. */
+    /** Allocates the fragments of a new erasure-coded chunk. */
     public static final Rpc<BeginPackRequest, PackGrant> BEGIN_PACK =
-            add(
-                    RpcMethod.BEGIN_PACK,
+            declare(
+                    221,
+                    "BEGIN_PACK",
                     BeginPackRequest.class,
                     PackGrant.class,
+                    toMetadataServer(CLIENT, PERSON),
                     ROUTINE,
                     WAITS_FOR_NODES);
 
-    /** Client to metadata server. */
+    /** Replaces a replicated chunk with its erasure-coded form. */
     public static final Rpc<CommitPackRequest, CommitPackReply> COMMIT_PACK =
-            add(RpcMethod.COMMIT_PACK, CommitPackRequest.class, CommitPackReply.class);
+            declare(
+                    222,
+                    "COMMIT_PACK",
+                    CommitPackRequest.class,
+                    CommitPackReply.class,
+                    toMetadataServer(CLIENT, PERSON));
 
-    /** Metadata server to node. */
+    /** Tells a storage node to rebuild a fragment of an erasure-coded chunk. */
     public static final Rpc<RebuildRequest, RebuildReply> REBUILD =
-            add(RpcMethod.REBUILD, RebuildRequest.class, RebuildReply.class);
+            declare(
+                    230,
+                    "REBUILD",
+                    RebuildRequest.class,
+                    RebuildReply.class,
+                    toStorageNode(METADATA));
 
-    /** Metadata server to node. */
+    /** Gets the state of some replicas, and optionally scrubs them. */
     public static final Rpc<InspectChunksRequest, InspectChunksReply> INSPECT_CHUNKS =
-            add(RpcMethod.INSPECT_CHUNKS, InspectChunksRequest.class, InspectChunksReply.class);
+            declare(
+                    240,
+                    "INSPECT_CHUNKS",
+                    InspectChunksRequest.class,
+                    InspectChunksReply.class,
+                    toStorageNode(METADATA));
 
-    /** Metadata server to node. */
+    /** Lists the replicas of a storage node, for fsck. */
     public static final Rpc<ListChunksRequest, ListChunksReply> LIST_CHUNKS =
-            add(RpcMethod.LIST_CHUNKS, ListChunksRequest.class, ListChunksReply.class);
+            declare(
+                    241,
+                    "LIST_CHUNKS",
+                    ListChunksRequest.class,
+                    ListChunksReply.class,
+                    toStorageNode(METADATA));
 
-    /** Client to metadata server. */
+    /** Creates, deletes or schedules snapshots. */
     public static final Rpc<SnapshotRequest, SnapshotReply> SNAPSHOT =
-            add(RpcMethod.SNAPSHOT, SnapshotRequest.class, SnapshotReply.class, WAITS_FOR_NODES);
+            declare(
+                    250,
+                    "SNAPSHOT",
+                    SnapshotRequest.class,
+                    SnapshotReply.class,
+                    toMetadataServer(CLIENT, ADMIN, PERSON),
+                    WAITS_FOR_NODES);
 
-    /** Client to metadata server. */
+    /** Lists the snapshots of a volume. */
     public static final Rpc<ListSnapshotsRequest, ListSnapshotsReply> LIST_SNAPSHOTS =
-            add(
-                    RpcMethod.LIST_SNAPSHOTS,
+            declare(
+                    251,
+                    "LIST_SNAPSHOTS",
                     ListSnapshotsRequest.class,
                     ListSnapshotsReply.class,
+                    toMetadataServer(CLIENT, ADMIN, PERSON),
                     ONE_AT_A_TIME,
                     ROUTINE);
 
-    /** Metadata server to client, on the client's connection. */
+    /** Asks a client to write back its dirty data before a snapshot. */
     public static final Rpc<SyncMountRequest, SyncMountReply> SYNC_MOUNT =
-            add(RpcMethod.SYNC_MOUNT, SyncMountRequest.class, SyncMountReply.class);
+            declare(252, "SYNC_MOUNT", SyncMountRequest.class, SyncMountReply.class, toClient());
 
-    /** Metadata server to client, on the client's connection. */
+    /** Asks a client to pause its writes while a snapshot is taken. */
     public static final Rpc<YieldRequest, YieldReply> YIELD =
-            add(RpcMethod.YIELD, YieldRequest.class, YieldReply.class);
+            declare(253, "YIELD", YieldRequest.class, YieldReply.class, toClient());
 
-    /** Client to metadata server. */
+    /** Reads one page of the differences between two states of a volume. */
     public static final Rpc<DiffRequest, DiffReply> DIFF =
-            add(RpcMethod.DIFF, DiffRequest.class, DiffReply.class, ONE_AT_A_TIME);
+            declare(
+                    265,
+                    "DIFF",
+                    DiffRequest.class,
+                    DiffReply.class,
+                    toMetadataServer(CLIENT, ADMIN, PERSON),
+                    ONE_AT_A_TIME);
 
-    /** Client to metadata server. */
+    /** Waits for changes in a volume. */
     public static final Rpc<WatchRequest, WatchReply> WATCH =
-            add(RpcMethod.WATCH, WatchRequest.class, WatchReply.class);
+            declare(
+                    266,
+                    "WATCH",
+                    WatchRequest.class,
+                    WatchReply.class,
+                    toMetadataServer(CLIENT, ADMIN, PERSON));
 
-    /** Client or node to node, with payload. */
+    /**
+     * Sends the data of a write ahead, as payload. The receiver may relay it to the other replicas.
+     */
     public static final Rpc<PushRequest, PushReply> PUSH =
-            add(RpcMethod.PUSH, PushRequest.class, PushReply.class);
+            declare(
+                    295,
+                    "PUSH",
+                    PushRequest.class,
+                    PushReply.class,
+                    toStorageNode(CLIENT, NODE, PERSON));
 
-    /** Any role to metadata server: the address of one storage node, or of all. */
+    /** Gets the address of one storage node, or of all. */
     public static final Rpc<LocateNodeRequest, LocateNodeReply> LOCATE_NODE =
-            add(RpcMethod.LOCATE_NODE, LocateNodeRequest.class, LocateNodeReply.class, ROUTINE);
+            declare(
+                    296,
+                    "LOCATE_NODE",
+                    LocateNodeRequest.class,
+                    LocateNodeReply.class,
+                    toMetadataServer(CLIENT, NODE, METADATA, ADMIN, PERSON),
+                    ROUTINE);
 
-    /** Admin to metadata server. */
+    /** Reads one page of the audit log. */
     public static final Rpc<AuditReadRequest, AuditReadReply> AUDIT_READ =
-            add(RpcMethod.AUDIT_READ, AuditReadRequest.class, AuditReadReply.class);
+            declare(
+                    160,
+                    "AUDIT_READ",
+                    AuditReadRequest.class,
+                    AuditReadReply.class,
+                    toMetadataServer(ADMIN));
 
-    /** Admin to metadata server. */
+    /** Verifies the hash chain of the audit log. */
     public static final Rpc<AuditVerifyRequest, AuditVerifyReply> AUDIT_VERIFY =
-            add(
-                    RpcMethod.AUDIT_VERIFY,
+            declare(
+                    161,
+                    "AUDIT_VERIFY",
                     AuditVerifyRequest.class,
                     AuditVerifyReply.class,
+                    toMetadataServer(ADMIN),
                     WAITS_FOR_NODES);
 
-    /** Admin to metadata server. */
+    /** Changes the password that encrypts a volume's key. */
     public static final Rpc<VolumePasswdRequest, VolumeChangeReply> VOLUME_PASSWD =
-            add(
-                    RpcMethod.VOLUME_PASSWD,
+            declare(
+                    205,
+                    "VOLUME_PASSWD",
                     VolumePasswdRequest.class,
                     VolumeChangeReply.class,
+                    toMetadataServer(ADMIN),
                     WAITS_FOR_NODES);
 
-    /** Admin, or the owner of a private volume. */
+    /** Removes a volume. A user may remove only a private volume that they own. */
     public static final Rpc<VolumeRemoveRequest, VolumeChangeReply> VOLUME_REMOVE =
-            add(
-                    RpcMethod.VOLUME_REMOVE,
+            declare(
+                    206,
+                    "VOLUME_REMOVE",
                     VolumeRemoveRequest.class,
                     VolumeChangeReply.class,
+                    toMetadataServer(ADMIN, PERSON),
                     WAITS_FOR_NODES);
 
-    /** Admin to metadata server. */
+    /** Changes a volume's number of replicas. */
     public static final Rpc<VolumeSetRequest, VolumeChangeReply> VOLUME_SET =
-            add(
-                    RpcMethod.VOLUME_SET,
+            declare(
+                    207,
+                    "VOLUME_SET",
                     VolumeSetRequest.class,
                     VolumeChangeReply.class,
+                    toMetadataServer(ADMIN),
                     WAITS_FOR_NODES);
 
-    /** Every role to any metadata server. */
+    /** Asks any metadata server for the leader and the members of its group. */
     public static final Rpc<FindLeaderRequest, FindLeaderReply> FIND_LEADER =
-            add(RpcMethod.FIND_LEADER, FindLeaderRequest.class, FindLeaderReply.class);
+            declare(
+                    120,
+                    "FIND_LEADER",
+                    FindLeaderRequest.class,
+                    FindLeaderReply.class,
+                    toMetadataServer(CLIENT, NODE, METADATA, ADMIN, PERSON));
 
-    /** New metadata server to the leader. */
+    /** Asks the leader to admit the calling metadata server to the Raft group. */
     public static final Rpc<AddMemberRequest, AddMemberReply> ADD_MEMBER =
-            add(RpcMethod.ADD_MEMBER, AddMemberRequest.class, AddMemberReply.class, ROUTINE);
+            declare(
+                    121,
+                    "ADD_MEMBER",
+                    AddMemberRequest.class,
+                    AddMemberReply.class,
+                    toMetadataServer(METADATA),
+                    ROUTINE);
 
-    /** Admin to metadata server. */
+    /** Removes a metadata server from the Raft group. */
     public static final Rpc<RemoveMemberRequest, RemoveMemberReply> REMOVE_MEMBER =
-            add(RpcMethod.REMOVE_MEMBER, RemoveMemberRequest.class, RemoveMemberReply.class);
+            declare(
+                    122,
+                    "REMOVE_MEMBER",
+                    RemoveMemberRequest.class,
+                    RemoveMemberReply.class,
+                    toMetadataServer(ADMIN));
 
-    /** Between metadata servers, at their Raft ports. */
+    /** Carries a Raft message between metadata servers. */
     public static final Rpc<RaftRequest, RaftReply> RAFT =
-            add(RpcMethod.RAFT, RaftRequest.class, RaftReply.class);
+            declare(123, "RAFT", RaftRequest.class, RaftReply.class, toRaftPort(METADATA));
 
     private Rpcs() {}
 
-    /** The call that has this method. */
-    public static Rpc<?, ?> of(RpcMethod method) {
-        return Objects.requireNonNull(ALL.get(method));
+    /** Returns all calls, in the order of their declarations. */
+    public static List<Rpc<?, ?>> all() {
+        return Collections.unmodifiableList(ALL);
     }
 
-    private static <Q extends Message, R extends Message> Rpc<Q, R> add(
-            RpcMethod method, Class<Q> request, Class<R> reply, Rpc.Trait... traits) {
-        var rpc = new Rpc<>(method, request, reply, Set.of(traits));
-        ALL.put(method, rpc);
+    /** Returns the call with this number on the wire, or null if this release does not know it. */
+    static @Nullable Rpc<?, ?> withNumber(int number) {
+        return BY_NUMBER.get(number);
+    }
+
+    private static <Q extends Message, R extends Message> Rpc<Q, R> declare(
+            int number,
+            String name,
+            Class<Q> request,
+            Class<R> reply,
+            Callers callers,
+            Rpc.Trait... traits) {
+        var rpc = new Rpc<>(number, name, request, reply, callers, Set.of(traits));
+        Invariant.check(BY_NUMBER.put(number, rpc) == null, "two calls have the same number");
+        ALL.add(rpc);
         return rpc;
     }
 }

@@ -70,7 +70,7 @@ final class ServerAddress {
         askedNs = System.nanoTime();
         var question = FindLeaderRequest.getDefaultInstance();
         var _ =
-                main.call(RpcMethod.FIND_LEADER, question, List.of(), ANSWER_MS, _ -> {})
+                main.call(Rpcs.FIND_LEADER, question, List.of(), ANSWER_MS, _ -> {})
                         .whenComplete((reply, e) -> then.accept(this, take(reply, e)));
     }
 

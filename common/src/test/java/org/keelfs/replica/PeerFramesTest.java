@@ -15,9 +15,9 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.RegisterCodec;
@@ -56,7 +56,7 @@ final class PeerFramesTest {
                     new RpcClient() {
                         @Override
                         public CompletableFuture<RpcReply> call(
-                                RpcMethod method,
+                                Rpc<?, ?> method,
                                 MessageLite body,
                                 List<PayloadBuffer> payload,
                                 long timeoutMs) {

@@ -124,7 +124,7 @@ class BadPeerTest {
             var unknown = RpcHeader.newBuilder().setKind(RpcHeader.Kind.REQUEST).setMethod(9_999);
             send(next, frame(unknown.setId(1).build()));
             assertEquals("call 9999 is unknown to this release", nextReply(next).getError());
-            send(next, request(RpcMethod.STATFS, 2));
+            send(next, request(Rpcs.STATFS, 2));
             assertEquals(RpcStatus.OK.ordinal(), nextReply(next).getStatus());
         }
     }
@@ -151,7 +151,11 @@ class BadPeerTest {
                                 .createServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             var call =
                     tcp.connect("127.0.0.1", listener.getLocalPort(), Role.METADATA, 1)
-                            .call(RpcMethod.STATFS, StatfsRequest.getDefaultInstance(), TIMEOUT_MS);
+                            .call(
+                                    Rpcs.STATFS,
+                                    StatfsRequest.getDefaultInstance(),
+                                    List.of(),
+                                    TIMEOUT_MS);
             try (var other = (SSLSocket) listener.accept()) {
                 send(other, hello(version));
                 var failure = assertThrows(ExecutionException.class, call::get);
@@ -193,7 +197,7 @@ class BadPeerTest {
     @Test
     void twoRequestsOfOneIdEndTheConnection() throws Exception {
         try (var bad = handshaken()) {
-            var request = request(RpcMethod.SEALED, 7);
+            var request = request(Rpcs.SEALED, 7);
             send(bad, request);
             send(bad, request);
             assertEnds(bad);
@@ -207,7 +211,7 @@ class BadPeerTest {
             var unknown = RpcHeader.newBuilder().setKind(RpcHeader.Kind.REQUEST).setMethod(9_999);
             send(bad, frame(unknown.setTimeoutMs(60_000).setId(7).build()));
             assertEquals(RpcStatus.REFUSED.ordinal(), nextReply(bad).getStatus());
-            send(bad, request(RpcMethod.STATFS, 8));
+            send(bad, request(Rpcs.STATFS, 8));
             assertEquals(RpcStatus.OK.ordinal(), nextReply(bad).getStatus());
         }
     }
@@ -403,7 +407,7 @@ class BadPeerTest {
                     () -> {
                         var _ =
                                 slot.call(
-                                        RpcMethod.STATFS,
+                                        Rpcs.STATFS,
                                         StatfsRequest.getDefaultInstance(),
                                         List.of(),
                                         TIMEOUT_MS,
@@ -431,11 +435,11 @@ class BadPeerTest {
         try (var one = handshaken();
                 var other = handshaken()) {
             for (int id = 0; id < 1_500; id++) {
-                send(one, request(RpcMethod.SEALED, id));
-                send(other, request(RpcMethod.SEALED, id));
+                send(one, request(Rpcs.SEALED, id));
+                send(other, request(Rpcs.SEALED, id));
             }
             await().until(() -> far.budgets().requests().total() == 2 * MIB);
-            send(one, request(RpcMethod.STATFS, 1_500));
+            send(one, request(Rpcs.STATFS, 1_500));
             assertEquals(RpcStatus.BUSY.ordinal(), receive(one).getStatus());
             callGood();
         }
@@ -450,9 +454,9 @@ class BadPeerTest {
     }
 
     private static void answer(RpcRequest request) {
-        switch (request.method()) {
-            case SEALED -> {} // Never answered.
-            case LOOKUP ->
+        switch (request.method().name()) {
+            case "SEALED" -> {} // Never answered.
+            case "LOOKUP" ->
                     request.reply(
                             StatfsRequest.getDefaultInstance(),
                             List.of(new TestPayload(LARGE_REPLY_BYTES)));
@@ -465,7 +469,7 @@ class BadPeerTest {
         try (var bad = handshaken()) {
             int requests = 120;
             for (int id = 0; id < requests; id++) {
-                send(bad, request(RpcMethod.LOOKUP, id));
+                send(bad, request(Rpcs.LOOKUP, id));
             }
             callGood();
             // Only now does it read: every request has its answer.
@@ -493,7 +497,7 @@ class BadPeerTest {
             for (int sent = 0; sent < 500 && far.statistics().connections() > 1; sent++) {
                 requests.clear();
                 while (requests.remaining() > 64) {
-                    requests.put(request(RpcMethod.HEARTBEAT, ++id));
+                    requests.put(request(Rpcs.HEARTBEAT, ++id));
                 }
                 drip(bad, Arrays.copyOf(requests.array(), requests.position()));
             }
@@ -505,7 +509,7 @@ class BadPeerTest {
 
     private void callGood() throws InterruptedException {
         try {
-            good.call(RpcMethod.STATFS, StatfsRequest.getDefaultInstance(), TIMEOUT_MS)
+            good.call(Rpcs.STATFS, StatfsRequest.getDefaultInstance(), List.of(), TIMEOUT_MS)
                     .get()
                     .release();
         } catch (ExecutionException e) {
@@ -532,7 +536,7 @@ class BadPeerTest {
         var socket = connected();
         send(socket, hello(Handshake.VERSION));
         assertEquals(RpcHeader.Kind.HELLO, receive(socket).getKind());
-        send(socket, request(RpcMethod.STATFS, Long.MAX_VALUE));
+        send(socket, request(Rpcs.STATFS, Long.MAX_VALUE));
         nextReply(socket);
         return socket;
     }
@@ -590,7 +594,7 @@ class BadPeerTest {
         return socket;
     }
 
-    private static byte[] request(RpcMethod method, long id) {
+    private static byte[] request(Rpc<?, ?> method, long id) {
         return frame(
                 RpcHeader.newBuilder()
                         .setKind(RpcHeader.Kind.REQUEST)

@@ -80,7 +80,7 @@ class LeaderFinderTest {
         void answer(RpcRequest request) {
             if (stopped) {
                 held.add(request);
-            } else if (request.method() == RpcMethod.FIND_LEADER) {
+            } else if (request.method() == Rpcs.FIND_LEADER) {
                 questions.incrementAndGet();
                 request.reply(
                         FindLeaderReply.newBuilder()
@@ -104,7 +104,7 @@ class LeaderFinderTest {
         }
 
         boolean holdsACall() {
-            return held.stream().anyMatch(each -> each.method() == RpcMethod.STATUS);
+            return held.stream().anyMatch(each -> each.method() == Rpcs.STATUS);
         }
 
         String address() {
@@ -314,7 +314,7 @@ class LeaderFinderTest {
     }
 
     private static CompletableFuture<RpcReply> call(RpcCaller to) {
-        return to.call(RpcMethod.STATUS, StatusRequest.getDefaultInstance(), TIMEOUT_MS);
+        return to.call(Rpcs.STATUS, StatusRequest.getDefaultInstance(), List.of(), TIMEOUT_MS);
     }
 
     private static String answerOf(CompletableFuture<RpcReply> call) throws Exception {

@@ -90,7 +90,7 @@ final class QuicPortTest {
         new Random(length).nextBytes(bytes);
         RpcReply reply =
                 peer.call(
-                                RpcMethod.SECTORS,
+                                Rpcs.SECTORS,
                                 BODY,
                                 List.of(new TestPayload(bytes, 0, length)),
                                 TIMEOUT_MS)

@@ -40,6 +40,7 @@ import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
+import org.keelfs.wire.proto.MetadataProto.RecallRequest;
 import org.keelfs.wire.proto.MetadataProto.Xattr;
 
 /** Real TLS on loopback. */
@@ -85,7 +86,7 @@ class RpcTransportTest {
         for (int length : new int[] {0, 1, 100, 4128, 16_384, 100_000, 1 << 20, 3 << 20}) {
             byte[] bytes = new byte[length];
             random.nextBytes(bytes);
-            var reply = peer.call(RpcMethod.SECTORS, body("hi"), pieces(bytes), TIMEOUT_MS).get();
+            var reply = peer.call(Rpcs.SECTORS, body("hi"), pieces(bytes), TIMEOUT_MS).get();
             assertEquals("hi", reply.decode(Xattr.parser()).getName().toStringUtf8());
             assertEquals(ByteBuffer.wrap(bytes), reply.payload().bytes());
             reply.release();
@@ -101,7 +102,7 @@ class RpcTransportTest {
                             seen.complete(request.peer());
                             request.reply(body("ok"));
                         });
-        connect(server).call(RpcMethod.SECTORS, body(""), TIMEOUT_MS).get();
+        connect(server).call(Rpcs.SECTORS, body(""), List.of(), TIMEOUT_MS).get();
         assertEquals(Role.CLIENT, seen.get().role());
         assertEquals("client1", seen.get().commonName());
         assertEquals(32, seen.get().subject().size());
@@ -114,9 +115,9 @@ class RpcTransportTest {
                 var mount = new RpcTransport(client, config)) {
             int port = server.listen(loopback(), ALL, RpcTransportTest::echo).address().getPort();
             RpcClient peer = mount.connectToNode("node1", "127.0.0.1", port, 1);
-            peer.call(RpcMethod.SECTORS, body(""), TIMEOUT_MS).get().release();
+            peer.call(Rpcs.SECTORS, body(""), List.of(), TIMEOUT_MS).get().release();
             await(() -> server.statistics().connections() == 0);
-            peer.call(RpcMethod.SECTORS, body(""), TIMEOUT_MS).get().release();
+            peer.call(Rpcs.SECTORS, body(""), List.of(), TIMEOUT_MS).get().release();
         }
     }
 
@@ -126,7 +127,7 @@ class RpcTransportTest {
                 serve(
                         request ->
                                 request.peer()
-                                        .call(RpcMethod.RECALL, body("recall"), TIMEOUT_MS)
+                                        .call(Rpcs.RECALL, body("recall"), List.of(), TIMEOUT_MS)
                                         .thenAccept(reply -> request.reply(parse(reply))));
         var transport = transport(client);
         var peer =
@@ -136,7 +137,7 @@ class RpcTransportTest {
                         Role.METADATA,
                         1,
                         request -> request.reply(body("got " + request.method())));
-        var reply = peer.call(RpcMethod.SECTORS, body(""), TIMEOUT_MS).get();
+        var reply = peer.call(Rpcs.SECTORS, body(""), List.of(), TIMEOUT_MS).get();
         assertEquals("got RECALL", parse(reply).getName().toStringUtf8());
     }
 
@@ -147,7 +148,7 @@ class RpcTransportTest {
                 serve(
                         request -> {
                             request.reply(body("grant"), pieces(new byte[3 << 20]));
-                            request.peer().tell(RpcMethod.RECALL, body(""));
+                            request.peer().tell(Rpcs.RECALL, RecallRequest.getDefaultInstance());
                         });
         var arrived = new LinkedBlockingQueue<String>();
         var peer =
@@ -158,7 +159,7 @@ class RpcTransportTest {
                                 Role.METADATA,
                                 1,
                                 _ -> arrived.add("recall"));
-        peer.call(RpcMethod.ACQUIRE_LEASE, body(""), TIMEOUT_MS, _ -> arrived.add("grant"))
+        peer.call(Rpcs.ACQUIRE_LEASE, body(""), TIMEOUT_MS, _ -> arrived.add("grant"))
                 .get()
                 .release();
         assertEquals(List.of("grant", "recall"), List.of(arrived.take(), arrived.take()));
@@ -168,10 +169,10 @@ class RpcTransportTest {
     void aRevocationEndsTheConnectionAndRefusesTheNextOne() throws Exception {
         var transport = transport(metadata);
         var peer = connect(transport.listen(loopback(), ALL, RpcTransportTest::echo));
-        peer.call(RpcMethod.STATFS, body(""), TIMEOUT_MS).get().release();
+        peer.call(Rpcs.STATFS, body(""), List.of(), TIMEOUT_MS).get().release();
         transport.revoke(Map.of("client1", Long.MAX_VALUE));
         await(() -> !peer.isConnected());
-        assertStatus(RpcStatus.REFUSED, peer.call(RpcMethod.STATFS, body(""), TIMEOUT_MS));
+        assertStatus(RpcStatus.REFUSED, peer.call(Rpcs.STATFS, body(""), List.of(), TIMEOUT_MS));
     }
 
     @Test
@@ -209,7 +210,7 @@ class RpcTransportTest {
                 var bytes = new byte[random.nextInt(20_000)];
                 random.nextBytes(bytes);
                 sent.add(bytes);
-                futures.add(peer.call(RpcMethod.SECTORS, body("b" + i), pieces(bytes), TIMEOUT_MS));
+                futures.add(peer.call(Rpcs.SECTORS, body("b" + i), pieces(bytes), TIMEOUT_MS));
             }
             for (int i = 0; i < 10; i++) {
                 var reply = futures.get(i).get();
@@ -224,7 +225,7 @@ class RpcTransportTest {
         var server = serve(_ -> {});
         var peer = connect(server);
         long before = System.nanoTime();
-        assertStatus(RpcStatus.DEADLINE, peer.call(RpcMethod.SECTORS, body(""), 300));
+        assertStatus(RpcStatus.DEADLINE, peer.call(Rpcs.SECTORS, body(""), List.of(), 300));
         long tookMs = (System.nanoTime() - before) / 1_000_000;
         assertTrue(tookMs >= 300, "too early: " + tookMs);
         assertTrue(tookMs < 3_000, "too late: " + tookMs);
@@ -234,7 +235,7 @@ class RpcTransportTest {
     void aCancelledCallIsCancelledAtThePeer() throws Exception {
         var requests = new LinkedBlockingQueue<RpcRequest>();
         var server = serve(requests::add);
-        var call = connect(server).call(RpcMethod.SECTORS, body(""), TIMEOUT_MS);
+        var call = connect(server).call(Rpcs.SECTORS, body(""), List.of(), TIMEOUT_MS);
         var request = requests.take();
         assertFalse(request.isCancelled());
         assertTrue(call.cancel(true));
@@ -252,7 +253,7 @@ class RpcTransportTest {
         var failure =
                 assertStatus(
                         RpcStatus.SESSION_GONE,
-                        connect(server).call(RpcMethod.RENEW, body(""), TIMEOUT_MS));
+                        connect(server).call(Rpcs.RENEW, body(""), List.of(), TIMEOUT_MS));
         assertTrue(failure.getMessage().contains("evicted"), failure.getMessage());
     }
 
@@ -263,7 +264,9 @@ class RpcTransportTest {
                         request -> {
                             throw new IllegalStateException("deliberate");
                         });
-        assertStatus(RpcStatus.FAILED, connect(server).call(RpcMethod.RENEW, body(""), TIMEOUT_MS));
+        assertStatus(
+                RpcStatus.FAILED,
+                connect(server).call(Rpcs.RENEW, body(""), List.of(), TIMEOUT_MS));
     }
 
     @Test
@@ -271,8 +274,9 @@ class RpcTransportTest {
         var server =
                 serve(metadata, RpcAuthority.METADATA_SERVER, request -> request.reply(body("")));
         var peer = connect(server);
-        assertStatus(RpcStatus.REFUSED, peer.call(RpcMethod.REGISTER_NODE, body(""), TIMEOUT_MS));
-        peer.call(RpcMethod.STATFS, body(""), TIMEOUT_MS).get().release();
+        assertStatus(
+                RpcStatus.REFUSED, peer.call(Rpcs.REGISTER_NODE, body(""), List.of(), TIMEOUT_MS));
+        peer.call(Rpcs.STATFS, body(""), List.of(), TIMEOUT_MS).get().release();
     }
 
     @Test
@@ -283,7 +287,7 @@ class RpcTransportTest {
                 assertStatus(
                         RpcStatus.REFUSED,
                         connect(admin, server, Role.NODE)
-                                .call(RpcMethod.SECTORS, body(""), TIMEOUT_MS));
+                                .call(Rpcs.SECTORS, body(""), List.of(), TIMEOUT_MS));
         assertTrue(failure.getMessage().contains("ADMIN"), failure.getMessage());
     }
 
@@ -295,13 +299,14 @@ class RpcTransportTest {
         int port = server.address().getPort();
         transport
                 .connectToNode("node1", "127.0.0.1", port, 1)
-                .call(RpcMethod.SECTORS, body(""), TIMEOUT_MS)
+                .call(Rpcs.SECTORS, body(""), List.of(), TIMEOUT_MS)
                 .get()
                 .release();
         var other = transport.connectToNode("node2", "127.0.0.1", port, 1);
         var failure =
                 assertStatus(
-                        RpcStatus.REFUSED, other.call(RpcMethod.SECTORS, body(""), TIMEOUT_MS));
+                        RpcStatus.REFUSED,
+                        other.call(Rpcs.SECTORS, body(""), List.of(), TIMEOUT_MS));
         assertTrue(failure.getMessage().contains("node1, not node2"), failure.getMessage());
     }
 
@@ -315,13 +320,13 @@ class RpcTransportTest {
                         ALL,
                         request -> request.reply(body("")));
         var early = connect(client, server, Role.NODE);
-        early.call(RpcMethod.SECTORS, body(""), TIMEOUT_MS).get().release();
+        early.call(Rpcs.SECTORS, body(""), List.of(), TIMEOUT_MS).get().release();
         transport.renew(metadata);
         connect(client, server, Role.METADATA)
-                .call(RpcMethod.SECTORS, body(""), TIMEOUT_MS)
+                .call(Rpcs.SECTORS, body(""), List.of(), TIMEOUT_MS)
                 .get()
                 .release();
-        early.call(RpcMethod.SECTORS, body(""), TIMEOUT_MS).get().release();
+        early.call(Rpcs.SECTORS, body(""), List.of(), TIMEOUT_MS).get().release();
     }
 
     @Test
@@ -330,7 +335,7 @@ class RpcTransportTest {
         assertStatus(
                 RpcStatus.REFUSED,
                 connect(client, server, Role.METADATA)
-                        .call(RpcMethod.STATFS, body(""), TIMEOUT_MS));
+                        .call(Rpcs.STATFS, body(""), List.of(), TIMEOUT_MS));
     }
 
     @Test
@@ -344,11 +349,11 @@ class RpcTransportTest {
         assertStatus(
                 RpcStatus.REFUSED,
                 connect(identity, server, Role.METADATA)
-                        .call(RpcMethod.STATFS, body(""), TIMEOUT_MS));
+                        .call(Rpcs.STATFS, body(""), List.of(), TIMEOUT_MS));
         assertStatus(
                 RpcStatus.REFUSED,
                 connect(stranger, server, Role.METADATA)
-                        .call(RpcMethod.STATFS, body(""), TIMEOUT_MS));
+                        .call(Rpcs.STATFS, body(""), List.of(), TIMEOUT_MS));
     }
 
     @Test
@@ -366,7 +371,7 @@ class RpcTransportTest {
         assertStatus(
                 RpcStatus.REFUSED,
                 connect(expired, server, Role.METADATA)
-                        .call(RpcMethod.STATFS, body(""), TIMEOUT_MS));
+                        .call(Rpcs.STATFS, body(""), List.of(), TIMEOUT_MS));
     }
 
     @Test
@@ -374,12 +379,13 @@ class RpcTransportTest {
         var server = serve(request -> request.reply(body("")));
         var address = server.address();
         var peer = connect(server);
-        peer.call(RpcMethod.STATFS, body(""), TIMEOUT_MS).get().release();
+        peer.call(Rpcs.STATFS, body(""), List.of(), TIMEOUT_MS).get().release();
         server.close();
         await(() -> !peer.isConnected());
         long before = System.nanoTime();
         for (int i = 0; i < 100; i++) {
-            assertStatus(RpcStatus.UNREACHABLE, peer.call(RpcMethod.STATFS, body(""), TIMEOUT_MS));
+            assertStatus(
+                    RpcStatus.UNREACHABLE, peer.call(Rpcs.STATFS, body(""), List.of(), TIMEOUT_MS));
         }
         assertTrue(System.nanoTime() - before < 20_000_000_000L, "not at once");
         var transport = transport(metadata);
@@ -387,7 +393,7 @@ class RpcTransportTest {
         await(
                 () -> {
                     try {
-                        peer.call(RpcMethod.STATFS, body(""), TIMEOUT_MS).get().release();
+                        peer.call(Rpcs.STATFS, body(""), List.of(), TIMEOUT_MS).get().release();
                         return true;
                     } catch (ExecutionException | InterruptedException e) {
                         return false;
@@ -399,7 +405,7 @@ class RpcTransportTest {
     void callsOnAConnectionThatBreaksEndUnreachable() throws Exception {
         var requests = new LinkedBlockingQueue<RpcRequest>();
         var server = serve(requests::add);
-        var call = connect(server).call(RpcMethod.SECTORS, body(""), TIMEOUT_MS);
+        var call = connect(server).call(Rpcs.SECTORS, body(""), List.of(), TIMEOUT_MS);
         var request = requests.take();
         server.close();
         assertStatus(RpcStatus.UNREACHABLE, call);
@@ -427,14 +433,13 @@ class RpcTransportTest {
         var config = RpcConfig.DEFAULT.withBytesMax(300_000, 1 << 20, 1 << 20);
         var transport = transport(client, config);
         var peer = transport.connect("127.0.0.1", server.address().getPort(), Role.METADATA, 1);
-        var first = peer.call(RpcMethod.SECTORS, body(""), pieces(new byte[200_000]), TIMEOUT_MS);
+        var first = peer.call(Rpcs.SECTORS, body(""), pieces(new byte[200_000]), TIMEOUT_MS);
         var piece = new TestPayload(200_000);
-        assertStatus(
-                RpcStatus.BUSY, peer.call(RpcMethod.SECTORS, body(""), List.of(piece), TIMEOUT_MS));
+        assertStatus(RpcStatus.BUSY, peer.call(Rpcs.SECTORS, body(""), List.of(piece), TIMEOUT_MS));
         assertEquals(0, piece.count());
         requests.take().reply(body("1"));
         first.get().release();
-        var second = peer.call(RpcMethod.SECTORS, body(""), pieces(new byte[200_000]), TIMEOUT_MS);
+        var second = peer.call(Rpcs.SECTORS, body(""), pieces(new byte[200_000]), TIMEOUT_MS);
         requests.take().reply(body("2"));
         second.get().release();
     }
@@ -447,10 +452,10 @@ class RpcTransportTest {
         var server = transport.listen(loopback(), ALL, requests::add);
         opened.add(server);
         var peer = connect(server);
-        var first = peer.call(RpcMethod.SECTORS, body(""), pieces(new byte[200_000]), TIMEOUT_MS);
+        var first = peer.call(Rpcs.SECTORS, body(""), pieces(new byte[200_000]), TIMEOUT_MS);
         assertStatus(
                 RpcStatus.BUSY,
-                peer.call(RpcMethod.SECTORS, body(""), pieces(new byte[200_000]), TIMEOUT_MS));
+                peer.call(Rpcs.SECTORS, body(""), pieces(new byte[200_000]), TIMEOUT_MS));
         requests.take().reply(body("1"));
         first.get().release();
     }
@@ -460,19 +465,18 @@ class RpcTransportTest {
         var server = serve(RpcTransportTest::echo);
         var peer = connect(server);
         var sent = new TestPayload(5_000);
-        peer.call(RpcMethod.SECTORS, body(""), List.of(sent), TIMEOUT_MS).get().release();
+        peer.call(Rpcs.SECTORS, body(""), List.of(sent), TIMEOUT_MS).get().release();
         await(() -> sent.count() == 0);
         var tooLong = new TestPayload(5 << 20);
         assertStatus(
-                RpcStatus.FAILED,
-                peer.call(RpcMethod.SECTORS, body(""), List.of(tooLong), TIMEOUT_MS));
+                RpcStatus.FAILED, peer.call(Rpcs.SECTORS, body(""), List.of(tooLong), TIMEOUT_MS));
         assertEquals(0, tooLong.count());
         server.close();
         var unreachable = new TestPayload(5_000);
         await(() -> !peer.isConnected());
         assertStatus(
                 RpcStatus.UNREACHABLE,
-                peer.call(RpcMethod.SECTORS, body(""), List.of(unreachable), TIMEOUT_MS));
+                peer.call(Rpcs.SECTORS, body(""), List.of(unreachable), TIMEOUT_MS));
         await(() -> unreachable.count() == 0);
     }
 
@@ -487,13 +491,15 @@ class RpcTransportTest {
         opened.clear();
         var near = transport(client, config);
         var peer = near.connect("127.0.0.1", address.getPort(), Role.METADATA, 1);
-        assertStatus(RpcStatus.UNREACHABLE, peer.call(RpcMethod.STATFS, body(""), TIMEOUT_MS));
+        assertStatus(
+                RpcStatus.UNREACHABLE, peer.call(Rpcs.STATFS, body(""), List.of(), TIMEOUT_MS));
         // The next attempt may be made again, and the time of the first is not over yet.
         Awaitility.await().pollDelay(250, TimeUnit.MILLISECONDS).until(() -> true);
         try (var _ = new ServerSocket(address.getPort(), 5, address.getAddress());
                 var _ = new DatagramSocket(address)) {
             long before = System.nanoTime();
-            assertStatus(RpcStatus.UNREACHABLE, peer.call(RpcMethod.STATFS, body(""), TIMEOUT_MS));
+            assertStatus(
+                    RpcStatus.UNREACHABLE, peer.call(Rpcs.STATFS, body(""), List.of(), TIMEOUT_MS));
             long tookMs = (System.nanoTime() - before) / 1_000_000;
             assertTrue(tookMs >= 390, "ended by another attempt after " + tookMs + " ms");
         }
@@ -505,7 +511,7 @@ class RpcTransportTest {
         opened.add(near);
         try (var dying = new ServerSocket(0, 5, InetAddress.getLoopbackAddress())) {
             var peer = near.connect("127.0.0.1", dying.getLocalPort(), Role.METADATA, 1);
-            var call = peer.call(RpcMethod.STATFS, body(""), TIMEOUT_MS);
+            var call = peer.call(Rpcs.STATFS, body(""), List.of(), TIMEOUT_MS);
             try (var accepted = dying.accept()) {
                 assertTrue(accepted.getInputStream().read() >= 0);
             }
@@ -522,7 +528,7 @@ class RpcTransportTest {
         var peer = transport.connect("127.0.0.1", server.address().getPort(), Role.METADATA, 2);
         var calls = new ArrayList<CompletableFuture<RpcReply>>();
         for (int i = 0; i < 10; i++) {
-            var call = peer.call(RpcMethod.STATFS, body(""), TIMEOUT_MS);
+            var call = peer.call(Rpcs.STATFS, body(""), List.of(), TIMEOUT_MS);
             var _ = call.whenComplete((_, _) -> threads.add(Thread.currentThread()));
             calls.add(call);
         }
@@ -537,8 +543,7 @@ class RpcTransportTest {
         }
         var late = new TestPayload(100);
         assertStatus(
-                RpcStatus.UNREACHABLE,
-                peer.call(RpcMethod.STATFS, body(""), List.of(late), TIMEOUT_MS));
+                RpcStatus.UNREACHABLE, peer.call(Rpcs.STATFS, body(""), List.of(late), TIMEOUT_MS));
         assertEquals(0, late.count());
     }
 

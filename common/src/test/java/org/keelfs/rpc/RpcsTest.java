@@ -2,19 +2,65 @@ package org.keelfs.rpc;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
+import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.security.tls.Role;
 
 final class RpcsTest {
     @Test
     void eachMethodHasItsMessages() {
-        for (RpcMethod method : RpcMethod.values()) {
-            assertNotNull(Rpcs.of(method).requestParser());
-            assertNotNull(Rpcs.of(method).replyParser());
+        for (Rpc<?, ?> method : Rpcs.all()) {
+            assertNotNull(method.requestParser());
+            assertNotNull(method.replyParser());
         }
+    }
+
+    @Test
+    void eachCallIsNamedLikeItsConstant() throws ReflectiveOperationException {
+        for (Rpc<?, ?> method : Rpcs.all()) {
+            assertSame(method, Rpcs.class.getField(method.name()).get(null));
+        }
+    }
+
+    /**
+     * A change of permissions must be deliberate. Each line of the file has a call and the roles
+     * that may send it to a metadata server, to a storage node and to a Raft port. New calls need
+     * no line.
+     */
+    @Test
+    void eachRoleMayMakeTheSameCallsAsBefore() throws IOException {
+        Path root = Path.of(System.getProperty("keelfs.root", ".."));
+        var changed =
+                new ArrayList<>(
+                        Files.readAllLines(root.resolve("common/src/test/resources/callers.txt")));
+        for (Rpc<?, ?> method : Rpcs.all()) {
+            changed.remove(
+                    String.join(
+                            " ",
+                            method.name(),
+                            roles(RpcAuthority.METADATA_SERVER, method),
+                            roles(RpcAuthority.STORAGE_NODE, method),
+                            roles(RpcAuthority.RAFT_PORT, method)));
+        }
+        assertEquals(List.of(), changed);
+    }
+
+    private static String roles(RpcAuthority port, Rpc<?, ?> method) {
+        return Stream.of(Role.values())
+                .filter(role -> port.allows(role, method))
+                .map(Role::name)
+                .collect(Collectors.joining(",", "[", "]"));
     }
 
     @Test

@@ -89,13 +89,13 @@ class SlowCallTest {
                 connect(
                         Instant.now().minusSeconds(60),
                         request -> {
-                            if (request.method() == RpcMethod.STATFS) {
+                            if (request.method() == Rpcs.STATFS) {
                                 request.reply(BODY);
                             } else {
                                 handler.onRequest(request);
                             }
                         });
-        peer.call(RpcMethod.STATFS, BODY, 20_000).get().release();
+        peer.call(Rpcs.STATFS, BODY, List.of(), 20_000).get().release();
         return peer;
     }
 
@@ -120,14 +120,12 @@ class SlowCallTest {
         RpcClient peer =
                 connect(
                         request -> {
-                            if (request.method() == RpcMethod.SECTORS) {
+                            if (request.method() == Rpcs.SECTORS) {
                                 request.reply(BODY, List.of(request.payload().retain()));
                             }
                         });
-        var echo =
-                peer.call(
-                        RpcMethod.SECTORS, BODY, List.of(new TestPayload(LONG_BYTES)), TIMEOUT_MS);
-        var unanswered = peer.call(RpcMethod.SEALED, BODY, TIMEOUT_MS);
+        var echo = peer.call(Rpcs.SECTORS, BODY, List.of(new TestPayload(LONG_BYTES)), TIMEOUT_MS);
+        var unanswered = peer.call(Rpcs.SEALED, BODY, List.of(), TIMEOUT_MS);
         RpcReply reply = echo.get();
         assertEquals(LONG_BYTES, reply.payload().length());
         reply.release();
@@ -141,13 +139,13 @@ class SlowCallTest {
         RpcClient peer = connect(request -> request.reply(BODY));
         stepBytes = 170;
         var payload = new TestPayload(24 << 10);
-        peer.call(RpcMethod.SECTORS, BODY, List.of(payload), 20_000).get().release();
+        peer.call(Rpcs.SECTORS, BODY, List.of(payload), 20_000).get().release();
     }
 
     @Test
     void aHandlerThatTellsOfProgressGetsMoreTime() throws Exception {
         RpcClient peer = connect(request -> threads.execute(() -> workLong(request)));
-        peer.call(RpcMethod.MOVE_CHUNK, BODY, TIMEOUT_MS).get().release();
+        peer.call(Rpcs.MOVE_CHUNK, BODY, List.of(), TIMEOUT_MS).get().release();
     }
 
     private static void workLong(RpcRequest request) {
@@ -162,6 +160,7 @@ class SlowCallTest {
     @Test
     void aClockThatIsBehindThePeersCertificateIsPassingTrouble() throws Exception {
         RpcClient peer = connect(Instant.now().plusSeconds(600), request -> request.reply(BODY));
-        assertEquals(RpcStatus.UNREACHABLE, failureOf(peer.call(RpcMethod.STATFS, BODY, 20_000)));
+        assertEquals(
+                RpcStatus.UNREACHABLE, failureOf(peer.call(Rpcs.STATFS, BODY, List.of(), 20_000)));
     }
 }

@@ -22,8 +22,9 @@ import org.junit.jupiter.api.Test;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.ReplicaState;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.Counter;
 import org.keelfs.schema.QuotaAccount;
 import org.keelfs.tables.Family;
@@ -48,8 +49,8 @@ final class KeptProtocolTest {
                 messages.getEnumTypes().forEach(this::addConstants);
             }
         }
-        for (RpcMethod method : RpcMethod.values()) {
-            present.add("RpcMethod " + method.number() + " " + method);
+        for (Rpc<?, ?> method : Rpcs.all()) {
+            present.add("Rpc " + method.number() + " " + method);
         }
         addOrdinals(RpcStatus.values());
         addOrdinals(Family.values());

@@ -23,8 +23,8 @@ import org.keelfs.metadata.join.JoinService;
 import org.keelfs.metadata.join.LoginService;
 import org.keelfs.metadata.log.MetadataGroup;
 import org.keelfs.metadata.log.ServiceContext;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcTransport;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
@@ -183,9 +183,7 @@ final class AuthorityParts implements AutoCloseable {
             request.addCertificates(IssuedCertificates.encoded(each));
         }
         try (var server = transport.connect(leader.getHost(), leader.getPort(), Role.METADATA, 1)) {
-            server.call(RpcMethod.RECORD_CERTIFICATES, request.build(), CALL_TIMEOUT_MS)
-                    .join()
-                    .release();
+            var _ = server.call(Rpcs.RECORD_CERTIFICATES, request.build(), CALL_TIMEOUT_MS).join();
         }
     }
 

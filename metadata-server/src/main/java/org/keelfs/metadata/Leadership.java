@@ -16,11 +16,12 @@ import org.keelfs.metadata.raft.MemberChanges;
 import org.keelfs.metadata.raft.RaftMember;
 import org.keelfs.metadata.raft.RatisLog;
 import org.keelfs.process.LastLogError;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcHandler;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcServer;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.MetadataFormat;
 import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.proto.MetadataProto.AddMemberReply;
@@ -304,16 +305,16 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
 
     private void serve(RpcRequest rpc, @Nullable OpenTerm now) {
         GroupMembership.Started started = started();
-        RpcMethod method = rpc.method();
-        if (method == RpcMethod.FIND_LEADER) {
+        Rpc<?, ?> method = rpc.method();
+        if (method == Rpcs.FIND_LEADER) {
             rpc.reply(view());
         } else if (now == null) {
             rpc.fail(RpcStatus.NOT_LEADER, config.name() + " does not lead");
-        } else if (method != RpcMethod.ADD_MEMBER && method != RpcMethod.REMOVE_MEMBER) {
+        } else if (method != Rpcs.ADD_MEMBER && method != Rpcs.REMOVE_MEMBER) {
             now.term.onRequest(rpc);
         } else if (started != null) {
             now.term.audit(rpc, started.changes()::onRequest);
-        } else if (method == RpcMethod.REMOVE_MEMBER) {
+        } else if (method == Rpcs.REMOVE_MEMBER) {
             rpc.reply(
                     MemberChanges.removeFromSingle(
                             rpc.decode(RemoveMemberRequest.parser()).getName(), config.name()));

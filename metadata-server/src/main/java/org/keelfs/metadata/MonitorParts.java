@@ -17,6 +17,7 @@ import org.keelfs.process.Diagnosis;
 import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.MetadataProto.DashboardReply;
 import org.keelfs.wire.proto.MetadataProto.DiagnoseReply;
 import org.keelfs.wire.proto.MetadataProto.DiagnoseRequest;
@@ -62,16 +63,13 @@ final class MonitorParts implements RpcHandler, AutoCloseable {
 
     @Override
     public void onRequest(RpcRequest rpc) {
-        switch (rpc.method()) {
-            case DASHBOARD -> threads.execute(() -> invite(rpc));
-            case DIAGNOSE -> {
-                if (rpc.decode(DiagnoseRequest.parser()).getSession() == 0) {
-                    threads.execute(() -> diagnose(rpc));
-                } else {
-                    service.onRequest(rpc);
-                }
-            }
-            default -> service.onRequest(rpc);
+        if (rpc.method() == Rpcs.DASHBOARD) {
+            threads.execute(() -> invite(rpc));
+        } else if (rpc.method() == Rpcs.DIAGNOSE
+                && rpc.decode(DiagnoseRequest.parser()).getSession() == 0) {
+            threads.execute(() -> diagnose(rpc));
+        } else {
+            service.onRequest(rpc);
         }
     }
 

@@ -6,8 +6,8 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.keelfs.buffer.PayloadBuffer;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcHandler;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
@@ -61,7 +61,7 @@ final class TermCalls implements RpcHandler, AutoCloseable {
         }
 
         @Override
-        public RpcMethod method() {
+        public Rpc<?, ?> method() {
             return rpc.method();
         }
 

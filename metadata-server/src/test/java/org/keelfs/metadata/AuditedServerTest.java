@@ -26,7 +26,7 @@ import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.model.IdRanges;
 import org.keelfs.model.SessionRights;
 import org.keelfs.model.VolumeRole;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.AuditTables;
 import org.keelfs.schema.Tables;
 import org.keelfs.security.tls.Role;
@@ -72,7 +72,7 @@ class AuditedServerTest {
         var request = AuditReadRequest.newBuilder().setUser(user).build();
         return TestServer.call(
                         server.connect("admin", Role.ADMIN),
-                        RpcMethod.AUDIT_READ,
+                        Rpcs.AUDIT_READ,
                         request,
                         AuditReadReply.parser())
                 .getEventsList()
@@ -103,7 +103,7 @@ class AuditedServerTest {
     private List<String> findings() throws IOException {
         return TestServer.call(
                         server.connect("admin", Role.ADMIN),
-                        RpcMethod.AUDIT_VERIFY,
+                        Rpcs.AUDIT_VERIFY,
                         AuditVerifyRequest.getDefaultInstance(),
                         AuditVerifyReply.parser())
                 .getFindingsList();
@@ -114,7 +114,7 @@ class AuditedServerTest {
         var request = RenewRequest.newBuilder().setSession(session);
         var batch = request.getReportBuilder().addAccessesBuilder().setNumber(1);
         Stream.of(accesses).forEach(batch::addAccesses);
-        mount.ask(RpcMethod.RENEW, request.build(), RenewReply.parser());
+        mount.ask(Rpcs.RENEW, request.build(), RenewReply.parser());
     }
 
     @Test
@@ -123,11 +123,11 @@ class AuditedServerTest {
         var mount = server.mount("host");
         var batch = mount.batch(TestServer.createCommand(mount.root, "a\nb\033[2J"));
         long file =
-                mount.ask(RpcMethod.SUBMIT, batch, SubmitReply.parser())
+                mount.ask(Rpcs.SUBMIT, batch, SubmitReply.parser())
                         .getResults(0)
                         .getInode()
                         .getInode();
-        mount.ask(RpcMethod.SUBMIT, batch, SubmitReply.parser());
+        mount.ask(Rpcs.SUBMIT, batch, SubmitReply.parser());
         assertEquals(0, mount.layout(file, 0, true, 0).getErrno());
         mount.submit(TestServer.unlinkCommand(mount.root, "absent"));
         assertOnce(
@@ -147,7 +147,7 @@ class AuditedServerTest {
         var root = server.mount("root");
         long file = root.create(root.root, "file").getInode().getInode();
         root.ask(
-                RpcMethod.CLOSE_SESSION,
+                Rpcs.CLOSE_SESSION,
                 CloseSessionRequest.newBuilder().setSession(root.session).build(),
                 CloseSessionReply.parser());
         var mount = TestPeople.mount(server, "host", WRITER);
@@ -196,14 +196,14 @@ class AuditedServerTest {
                 CompletionException.class,
                 () ->
                         mount.ask(
-                                RpcMethod.AUDIT_READ,
+                                Rpcs.AUDIT_READ,
                                 AuditReadRequest.getDefaultInstance(),
                                 AuditReadReply.parser()));
         assertThrows(
                 CompletionException.class,
                 () ->
                         mount.ask(
-                                RpcMethod.AUDIT_VERIFY,
+                                Rpcs.AUDIT_VERIFY,
                                 AuditVerifyRequest.getDefaultInstance(),
                                 AuditVerifyReply.parser()));
     }
@@ -249,7 +249,7 @@ class AuditedServerTest {
                 CompletionException.class, this::findings, "the check waits for its witnesses");
         TestServer.call(
                 server.connect("node1", Role.NODE),
-                RpcMethod.REGISTER_NODE,
+                Rpcs.REGISTER_NODE,
                 TestServer.registration("node1", 1, 1, false).setMark(mark).build(),
                 RegisterNodeReply.parser());
 
@@ -287,7 +287,7 @@ class AuditedServerTest {
                             .addWants(LayoutWant.newBuilder().setInode(thief.root));
             var closed = close(thief);
             granted +=
-                    thief.askAsync(RpcMethod.LAYOUT, wants.build(), LayoutReply.parser())
+                    thief.askAsync(Rpcs.LAYOUT, wants.build(), LayoutReply.parser())
                             .handle(
                                     (reply, _) ->
                                             reply != null
@@ -307,7 +307,7 @@ class AuditedServerTest {
 
     private static CompletableFuture<?> close(TestServer.Mount mount) {
         return mount.askAsync(
-                RpcMethod.CLOSE_SESSION,
+                Rpcs.CLOSE_SESSION,
                 CloseSessionRequest.newBuilder().setSession(mount.session).build(),
                 CloseSessionReply.parser());
     }

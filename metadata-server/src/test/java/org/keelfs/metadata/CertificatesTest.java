@@ -34,9 +34,9 @@ import org.keelfs.base.Errno;
 import org.keelfs.join.CertificateRenewer;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcConfig;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcTransport;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
@@ -68,12 +68,12 @@ final class CertificatesTest {
 
     private static OpenSessionReply open(RpcClient client, String volume) {
         var request = OpenSessionRequest.newBuilder().setVolume(volume).build();
-        return TestServer.call(client, RpcMethod.OPEN_SESSION, request, OpenSessionReply.parser());
+        return TestServer.call(client, Rpcs.OPEN_SESSION, request, OpenSessionReply.parser());
     }
 
     private static List<String> volumes(RpcClient client) {
         var request = VolumeRequest.newBuilder().setList(true).build();
-        return TestServer.call(client, RpcMethod.VOLUME, request, VolumeReply.parser())
+        return TestServer.call(client, Rpcs.VOLUME, request, VolumeReply.parser())
                 .getVolumesList()
                 .stream()
                 .map(volume -> volume.getName())
@@ -91,7 +91,7 @@ final class CertificatesTest {
     private int revoke(String name, boolean force) throws IOException {
         var request = RevokeRequest.newBuilder().setName(name).setForce(force).build();
         RpcClient admin = server.connect("admin", Role.ADMIN);
-        return TestServer.call(admin, RpcMethod.REVOKE, request, RevokeReply.parser()).getErrno();
+        return TestServer.call(admin, Rpcs.REVOKE, request, RevokeReply.parser()).getErrno();
     }
 
     @Test
@@ -118,11 +118,7 @@ final class CertificatesTest {
         await().atMost(Duration.ofSeconds(5))
                 .until(
                         () ->
-                                TestServer.call(
-                                                        admin,
-                                                        RpcMethod.STATUS,
-                                                        status,
-                                                        StatusReply.parser())
+                                TestServer.call(admin, Rpcs.STATUS, status, StatusReply.parser())
                                                 .getSessions()
                                         == 1);
     }
@@ -204,7 +200,7 @@ final class CertificatesTest {
     private List<String> listAfter(String name) throws IOException {
         var request = CertificatesRequest.newBuilder().setAfter(name).build();
         RpcClient admin = server.connect("admin", Role.ADMIN);
-        return TestServer.call(admin, RpcMethod.CERTIFICATES, request, CertificatesReply.parser())
+        return TestServer.call(admin, Rpcs.CERTIFICATES, request, CertificatesReply.parser())
                 .getCertificatesList()
                 .stream()
                 .map(c -> c.getName() + " " + c.getRole() + (c.getRevoked() ? " revoked" : ""))
@@ -237,7 +233,7 @@ final class CertificatesTest {
         var link =
                 TestServer.call(
                         server.connect("admin2", Role.ADMIN),
-                        RpcMethod.DASHBOARD,
+                        Rpcs.DASHBOARD,
                         DashboardRequest.getDefaultInstance(),
                         DashboardReply.parser());
         var trusted = KeyStore.getInstance("PKCS12");
@@ -291,7 +287,7 @@ final class CertificatesTest {
 
     private static StatusReply status(RpcClient client) {
         return TestServer.call(
-                client, RpcMethod.STATUS, StatusRequest.getDefaultInstance(), StatusReply.parser());
+                client, Rpcs.STATUS, StatusRequest.getDefaultInstance(), StatusReply.parser());
     }
 
     @Test
@@ -325,7 +321,7 @@ final class CertificatesTest {
         assertTrue(end.isAfter(now.plus(Duration.ofDays(300))), end.toString());
         assertEquals(old.key(), renewed.key());
         var request = RenewRequest.newBuilder().setSession(session).build();
-        TestServer.call(client(renewed), RpcMethod.RENEW, request, RenewReply.parser());
+        TestServer.call(client(renewed), Rpcs.RENEW, request, RenewReply.parser());
     }
 
     private static TlsIdentity read(Path pki) {

@@ -18,7 +18,7 @@ import org.keelfs.model.Caller;
 import org.keelfs.model.IdRanges;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.rpc.RpcClient;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.RightsCodec;
 import org.keelfs.wire.proto.ChangeProto.DiffReply;
@@ -38,7 +38,7 @@ final class ChangeServiceTest {
     private final WatchRequest.Builder place = WatchRequest.newBuilder().setVolume("main");
 
     private List<String> poll(TestServer.Mount mount) {
-        WatchReply reply = mount.ask(RpcMethod.WATCH, place.build(), WatchReply.parser());
+        WatchReply reply = mount.ask(Rpcs.WATCH, place.build(), WatchReply.parser());
         assertEquals("", reply.getMessage());
         place.setRing(reply.getRing()).setNext(reply.getNext());
         return reply.getEventsList().stream()
@@ -60,12 +60,12 @@ final class ChangeServiceTest {
                             .setVolume("main")
                             .setCreate(SnapshotRequest.Create.newBuilder().setName("a"));
             int number =
-                    root.ask(RpcMethod.SNAPSHOT, create.build(), SnapshotReply.parser())
+                    root.ask(Rpcs.SNAPSHOT, create.build(), SnapshotReply.parser())
                             .getSnapshot()
                             .getNumber();
             RawCommands.make(root, root.root, "secret", FILE, 0, 0);
             var diff = DiffRequest.newBuilder().setVolume("main").setFrom(number).build();
-            assertEquals(2, root.ask(RpcMethod.DIFF, diff, DiffReply.parser()).getChangesCount());
+            assertEquals(2, root.ask(Rpcs.DIFF, diff, DiffReply.parser()).getChangesCount());
             for (VolumeRole role : List.of(VolumeRole.READER, VolumeRole.WRITER)) {
                 var order =
                         ChangePeopleRequest.newBuilder()
@@ -79,15 +79,10 @@ final class ChangeServiceTest {
                 RpcClient limited = server.connect("root", Role.CLIENT);
                 assertEquals(
                         Errno.EPERM.number(),
-                        TestServer.call(limited, RpcMethod.DIFF, diff, DiffReply.parser())
-                                .getErrno());
+                        TestServer.call(limited, Rpcs.DIFF, diff, DiffReply.parser()).getErrno());
                 assertEquals(
                         Errno.EPERM.number(),
-                        TestServer.call(
-                                        limited,
-                                        RpcMethod.WATCH,
-                                        place.build(),
-                                        WatchReply.parser())
+                        TestServer.call(limited, Rpcs.WATCH, place.build(), WatchReply.parser())
                                 .getErrno());
             }
         }
@@ -108,8 +103,8 @@ final class ChangeServiceTest {
                             RawCommands.unlink(Caller.ROOT, top, "absent"),
                             RawCommands.unlink(Caller.ROOT, top, "f"),
                             rmdir);
-            mount.ask(RpcMethod.SUBMIT, batch, SubmitReply.parser());
-            mount.ask(RpcMethod.SUBMIT, batch, SubmitReply.parser());
+            mount.ask(Rpcs.SUBMIT, batch, SubmitReply.parser());
+            mount.ask(Rpcs.SUBMIT, batch, SubmitReply.parser());
             assertEquals(List.of("WRITE/d/f", "REMOVE/d/f", "REMOVE/d"), poll(mount));
             server.restart();
             mount.reconnect();
@@ -127,7 +122,7 @@ final class ChangeServiceTest {
             log.hold();
             var created = mount.submitAsync(RawCommands.create(Caller.ROOT, mount.root, "f", FILE));
             Awaitility.await().until(log::holdsARecord);
-            var events = mount.askAsync(RpcMethod.WATCH, place.build(), WatchReply.parser());
+            var events = mount.askAsync(Rpcs.WATCH, place.build(), WatchReply.parser());
             assertThrows(TimeoutException.class, () -> events.get(300, TimeUnit.MILLISECONDS));
             log.release();
             assertEquals(0, created.get().getResults(0).getErrno());

@@ -37,7 +37,7 @@ import org.keelfs.model.Caller;
 import org.keelfs.model.IdRanges;
 import org.keelfs.model.SessionRights;
 import org.keelfs.model.VolumeRole;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
 import org.keelfs.wire.proto.MetadataProto.LayoutReply;
@@ -105,9 +105,7 @@ final class ChangedClientTest {
                         CompletionException.class,
                         () -> {
                             for (int i = 0; i < 100; i++) {
-                                var _ =
-                                        attacker.ask(
-                                                RpcMethod.LAYOUT, request, LayoutReply.parser());
+                                var _ = attacker.ask(Rpcs.LAYOUT, request, LayoutReply.parser());
                             }
                         });
         assertTrue(refused.toString().contains("budget for fresh epochs"), refused::toString);
@@ -260,7 +258,7 @@ final class ChangedClientTest {
                 3,
                 TestServer.call(
                                 server.connect("admin", Role.ADMIN),
-                                RpcMethod.STATUS,
+                                Rpcs.STATUS,
                                 StatusRequest.getDefaultInstance(),
                                 StatusReply.parser())
                         .getSessions());
@@ -285,14 +283,10 @@ final class ChangedClientTest {
                         .build();
         assertEquals(
                 EACCES,
-                attacker.ask(RpcMethod.LAYOUT, request, LayoutReply.parser())
-                        .getLayouts(0)
-                        .getErrno());
+                attacker.ask(Rpcs.LAYOUT, request, LayoutReply.parser()).getLayouts(0).getErrno());
         assertEquals(0, errno(owner, chmod(Caller.ROOT, device, 0666)));
         assertTrue(
-                attacker.ask(RpcMethod.LAYOUT, request, LayoutReply.parser())
-                        .getLayouts(0)
-                        .getAbsent());
+                attacker.ask(Rpcs.LAYOUT, request, LayoutReply.parser()).getLayouts(0).getAbsent());
     }
 
     /** The same sequence number again, now with a create that asks for its lease. */
@@ -337,9 +331,7 @@ final class ChangedClientTest {
                         .setSession(attacker.session)
                         .setServerIncarnation(attacker.incarnation);
         request.addLeasesBuilder().setInode(secret);
-        var _ =
-                attacker.ask(
-                        RpcMethod.RECLAIM_LEASES, request.build(), ReclaimLeasesReply.parser());
+        var _ = attacker.ask(Rpcs.RECLAIM_LEASES, request.build(), ReclaimLeasesReply.parser());
         owner.reconnect();
         assertTrue(owner.reclaim(secret));
     }

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionReply;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
@@ -56,7 +56,7 @@ final class DashboardAccessTest {
         link =
                 TestServer.call(
                         server.connect("admin", Role.ADMIN),
-                        RpcMethod.DASHBOARD,
+                        Rpcs.DASHBOARD,
                         DashboardRequest.getDefaultInstance(),
                         DashboardReply.parser());
         var authorities = KeyStore.getInstance(KeyStore.getDefaultType());
@@ -168,7 +168,7 @@ final class DashboardAccessTest {
         var refusal =
                 assertThrows(
                         CompletionException.class,
-                        () -> mount.ask(RpcMethod.VOLUME, request, VolumeReply.parser()));
+                        () -> mount.ask(Rpcs.VOLUME, request, VolumeReply.parser()));
         assertHas("only an administrator", String.valueOf(refusal.getMessage()));
     }
 
@@ -180,7 +180,7 @@ final class DashboardAccessTest {
 
     private static void close(TestServer.Mount packer, MountReport report) {
         var request = CloseSessionRequest.newBuilder().setSession(packer.session).setReport(report);
-        var _ = packer.ask(RpcMethod.CLOSE_SESSION, request.build(), CloseSessionReply.parser());
+        var _ = packer.ask(Rpcs.CLOSE_SESSION, request.build(), CloseSessionReply.parser());
     }
 
     @Test
@@ -190,7 +190,7 @@ final class DashboardAccessTest {
         var _ = packer.renew(false);
         assertHas("\"runs\":[]", get("/packs", cookie));
         var renewal = RenewRequest.newBuilder().setSession(packer.session).setReport(run(1, false));
-        var _ = packer.ask(RpcMethod.RENEW, renewal.build(), RenewReply.parser());
+        var _ = packer.ask(Rpcs.RENEW, renewal.build(), RenewReply.parser());
         assertHas("\"holder\":\"a\",\"state\":\"running\"", get("/packs", cookie));
         close(packer, run(2, false));
         close(server.mount("b"), run(3, true));
@@ -209,7 +209,7 @@ final class DashboardAccessTest {
         String cookie = logIn();
         TestServer.Mount packer = server.mount("a");
         var renewal = RenewRequest.newBuilder().setSession(packer.session).setReport(run(1, false));
-        var _ = packer.ask(RpcMethod.RENEW, renewal.build(), RenewReply.parser());
+        var _ = packer.ask(Rpcs.RENEW, renewal.build(), RenewReply.parser());
         packer.client.close();
         await().untilAsserted(() -> assertHas("\"state\":\"interrupted\"", get("/packs", cookie)));
     }

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -15,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.base.Errno;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionReply;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
@@ -60,7 +61,7 @@ final class DurableAnswersTest {
 
     private static CompletableFuture<LookupReply> lookup(TestServer.Mount mount) {
         return mount.askAsync(
-                RpcMethod.LOOKUP, mount.lookupRequest(mount.root, "f"), LookupReply.parser());
+                Rpcs.LOOKUP, mount.lookupRequest(mount.root, "f"), LookupReply.parser());
     }
 
     @Test
@@ -88,7 +89,7 @@ final class DurableAnswersTest {
     void theEndOfASession() {
         log.hold();
         var close = CloseSessionRequest.newBuilder().setSession(a.session).build();
-        assertWaitForTheLog(a.askAsync(RpcMethod.CLOSE_SESSION, close, CloseSessionReply.parser()));
+        assertWaitForTheLog(a.askAsync(Rpcs.CLOSE_SESSION, close, CloseSessionReply.parser()));
     }
 
     @Test
@@ -98,10 +99,10 @@ final class DurableAnswersTest {
         long chunk = a.layout(file, 0, true, 0).getChunk();
         var node = server.connect("node1", Role.NODE);
         var beat = HeartbeatRequest.newBuilder().setNode(1).setStart(1).build();
-        var _ = TestServer.call(node, RpcMethod.HEARTBEAT, beat, HeartbeatReply.parser());
+        var _ = TestServer.call(node, Rpcs.HEARTBEAT, beat, HeartbeatReply.parser());
         var removed = held(TestServer.unlinkCommand(a.root, "f"));
         var order =
-                node.call(RpcMethod.HEARTBEAT, beat, TestServer.TIMEOUT_MS)
+                node.call(Rpcs.HEARTBEAT, beat, List.of(), TestServer.TIMEOUT_MS)
                         .thenApply(reply -> TestServer.decode(reply, HeartbeatReply.parser()));
         assertWaitForTheLog(removed, order);
         assertEquals(chunk, order.join().getDrops(0).getChunk());

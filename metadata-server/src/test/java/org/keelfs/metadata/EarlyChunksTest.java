@@ -21,7 +21,7 @@ import org.keelfs.model.InodeId;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.WriteBackCommand;
 import org.keelfs.rpc.RpcClient;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.CommandCodec;
 import org.keelfs.wire.proto.MetadataProto.Command;
@@ -65,7 +65,7 @@ class EarlyChunksTest {
     private long chunks() {
         return TestServer.call(
                         admin,
-                        RpcMethod.STATUS,
+                        Rpcs.STATUS,
                         StatusRequest.getDefaultInstance(),
                         StatusReply.parser())
                 .getChunks();
@@ -136,7 +136,7 @@ class EarlyChunksTest {
                         .setSpare(true)
                         .setWrappedKey(ByteString.copyFromUtf8("spare"));
         return a.ask(
-                        RpcMethod.LAYOUT,
+                        Rpcs.LAYOUT,
                         LayoutRequest.newBuilder().setSession(a.session).addWants(want).build(),
                         LayoutReply.parser())
                 .getLayouts(0);
@@ -149,7 +149,7 @@ class EarlyChunksTest {
                         .setWrappedKey(ByteString.copyFromUtf8(key));
         var _ =
                 mount.ask(
-                        RpcMethod.LAYOUT,
+                        Rpcs.LAYOUT,
                         LayoutRequest.newBuilder()
                                 .setSession(mount.session)
                                 .addUnused(unused)
@@ -201,7 +201,7 @@ class EarlyChunksTest {
                         .setNewEpoch(true);
         var _ =
                 a.ask(
-                        RpcMethod.LAYOUT,
+                        Rpcs.LAYOUT,
                         LayoutRequest.newBuilder().setSession(a.session).addWants(again).build(),
                         LayoutReply.parser());
         discard(a, file, "spare");

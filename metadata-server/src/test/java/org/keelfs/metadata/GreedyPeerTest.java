@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.base.Errno;
 import org.keelfs.rpc.RpcClient;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.MetadataProto.Command;
 import org.keelfs.wire.proto.MetadataProto.LockStatus;
@@ -44,7 +44,7 @@ class GreedyPeerTest {
                     Stream.generate(
                                     () ->
                                             greedy.askAsync(
-                                                    RpcMethod.OPEN_SESSION,
+                                                    Rpcs.OPEN_SESSION,
                                                     request,
                                                     OpenSessionReply.parser()))
                             .limit(1_100)
@@ -59,7 +59,7 @@ class GreedyPeerTest {
             OpenSessionReply refused =
                     TestServer.call(
                             server.connect("greedy", Role.CLIENT),
-                            RpcMethod.OPEN_SESSION,
+                            Rpcs.OPEN_SESSION,
                             request,
                             OpenSessionReply.parser());
             assertEquals(Errno.EBUSY.number(), refused.getErrno());
@@ -78,7 +78,7 @@ class GreedyPeerTest {
                 refused =
                         TestServer.call(
                                         node,
-                                        RpcMethod.REGISTER_NODE,
+                                        Rpcs.REGISTER_NODE,
                                         request.build(),
                                         RegisterNodeReply.parser())
                                 .getRefused();
@@ -127,7 +127,7 @@ class GreedyPeerTest {
                                     .toArray(Command.Builder[]::new));
 
             for (int attempt = 0; attempt < 2; attempt++) {
-                SubmitReply reply = mount.ask(RpcMethod.SUBMIT, batch, SubmitReply.parser());
+                SubmitReply reply = mount.ask(Rpcs.SUBMIT, batch, SubmitReply.parser());
                 assertEquals(
                         200,
                         reply.getResultsList().stream()
@@ -146,19 +146,19 @@ class GreedyPeerTest {
             TestServer.Mount mount = server.mount("a");
             var report = MountReport.newBuilder().setHost("h\033[2J").setDirectory("/m\nhealthy");
             var renewal = RenewRequest.newBuilder().setSession(mount.session).setReport(report);
-            var _ = mount.ask(RpcMethod.RENEW, renewal.build(), RenewReply.parser());
+            var _ = mount.ask(Rpcs.RENEW, renewal.build(), RenewReply.parser());
             var node = TestServer.registration("node1", 1, 1, false).setRack("r\033]0;x\007");
             var _ =
                     TestServer.call(
                             server.connect("node1", Role.NODE),
-                            RpcMethod.REGISTER_NODE,
+                            Rpcs.REGISTER_NODE,
                             node.build(),
                             RegisterNodeReply.parser());
 
             StatusReply status =
                     TestServer.call(
                             server.connect("admin", Role.ADMIN),
-                            RpcMethod.STATUS,
+                            Rpcs.STATUS,
                             StatusRequest.getDefaultInstance(),
                             StatusReply.parser());
 

@@ -13,11 +13,11 @@ import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.rpc.RpcAuthority;
 import org.keelfs.rpc.RpcConfig;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcServer;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.RpcTransport;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.SectorAnswer;
@@ -52,20 +52,18 @@ final class IdleNode implements AutoCloseable {
     }
 
     private void answer(RpcRequest request) {
-        if (request.method() == RpcMethod.SECTORS
+        if (request.method() == Rpcs.SECTORS
                 && request.decode(SectorBatchRequest.parser()).getOpsCount() == 0) {
             if (probes instanceof Queue<RpcRequest> held) {
                 held.add(request);
             } else {
                 request.reply(SectorBatchReply.getDefaultInstance());
             }
-        } else if (request.method() == RpcMethod.SECTORS
-                && queries instanceof Queue<RpcRequest> held) {
+        } else if (request.method() == Rpcs.SECTORS && queries instanceof Queue<RpcRequest> held) {
             held.add(request);
-        } else if (request.method() == RpcMethod.SECTORS && votes) {
+        } else if (request.method() == Rpcs.SECTORS && votes) {
             vote(request);
-        } else if (request.method() == RpcMethod.MOVE_CHUNK
-                && moves instanceof Queue<RpcRequest> held) {
+        } else if (request.method() == Rpcs.MOVE_CHUNK && moves instanceof Queue<RpcRequest> held) {
             held.add(request);
 
         } else {

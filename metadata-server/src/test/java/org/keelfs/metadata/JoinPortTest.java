@@ -26,7 +26,7 @@ import org.keelfs.crypto.OneTimeSecret;
 import org.keelfs.join.JoinConnection;
 import org.keelfs.join.JoinToken;
 import org.keelfs.rpc.RpcClient;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.pki.KeyRequest;
 import org.keelfs.security.tls.PeerIdentity;
@@ -71,8 +71,7 @@ final class JoinPortTest {
         var request = RevokeRequest.newBuilder().setName(name).build();
         RpcClient other = server.connect("admin2", Role.ADMIN);
         assertEquals(
-                0,
-                TestServer.call(other, RpcMethod.REVOKE, request, RevokeReply.parser()).getErrno());
+                0, TestServer.call(other, Rpcs.REVOKE, request, RevokeReply.parser()).getErrno());
     }
 
     private OneTimeSecret invited(boolean onlyClient) {
@@ -86,7 +85,7 @@ final class JoinPortTest {
     private OneTimeSecret invited(InviteRequest.Builder request) {
         OneTimeSecret secret = OneTimeSecret.random();
         request.setProof(ByteString.copyFrom(secret.proof())).setMinutes(1);
-        var reply = TestServer.call(admin, RpcMethod.INVITE, request.build(), InviteReply.parser());
+        var reply = TestServer.call(admin, Rpcs.INVITE, request.build(), InviteReply.parser());
         assertEquals(number, reply.getMembers(0).getJoinPort());
         return secret;
     }

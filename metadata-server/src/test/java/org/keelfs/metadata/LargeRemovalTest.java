@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.rpc.RpcClient;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionReply;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
@@ -135,7 +135,7 @@ class LargeRemovalTest {
             }
             assertEquals(before + (long) batches * commands.length, status(admin).getInodes());
             mount.ask(
-                    RpcMethod.CLOSE_SESSION,
+                    Rpcs.CLOSE_SESSION,
                     CloseSessionRequest.newBuilder().setSession(mount.session).build(),
                     CloseSessionReply.parser());
             assertTrue(status(admin).getInodes() > before);
@@ -180,7 +180,7 @@ class LargeRemovalTest {
                 HeartbeatReply reply =
                         TestServer.call(
                                 clients.get(i),
-                                RpcMethod.HEARTBEAT,
+                                Rpcs.HEARTBEAT,
                                 request.build(),
                                 HeartbeatReply.parser());
                 dropped.set(i, reply.getDropsList().stream().map(DropChunk::getChunk).toList());
@@ -208,7 +208,7 @@ class LargeRemovalTest {
                             .setWrappedKey(ByteString.copyFrom(new byte[60])));
         }
         return mount
-                .ask(RpcMethod.LAYOUT, request.build(), LayoutReply.parser())
+                .ask(Rpcs.LAYOUT, request.build(), LayoutReply.parser())
                 .getLayoutsList()
                 .stream()
                 .allMatch(made -> made.getErrno() == 0);
@@ -220,6 +220,6 @@ class LargeRemovalTest {
 
     private static StatusReply status(RpcClient admin) {
         return TestServer.call(
-                admin, RpcMethod.STATUS, StatusRequest.getDefaultInstance(), StatusReply.parser());
+                admin, Rpcs.STATUS, StatusRequest.getDefaultInstance(), StatusReply.parser());
     }
 }

@@ -17,8 +17,8 @@ import org.junit.jupiter.params.Parameter;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.keelfs.base.Errno;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.rpc.TransportKind;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.MetadataProto.*;
@@ -66,8 +66,7 @@ final class LeaseCallsTest {
         assertFalse(creating.isDone());
         a.giveBack(recall);
         assertEquals(0, creating.get(5, TimeUnit.SECONDS).getResults(0).getErrno());
-        var looking =
-                a.askAsync(RpcMethod.LOOKUP, a.lookupRequest(a.root, "f"), LookupReply.parser());
+        var looking = a.askAsync(Rpcs.LOOKUP, a.lookupRequest(a.root, "f"), LookupReply.parser());
         // B got WRITE with its create: A's lookup asks for it back but for READ.
         Recall write = b.recalled();
         assertEquals(LeaseMode.READ, write.getKeep());

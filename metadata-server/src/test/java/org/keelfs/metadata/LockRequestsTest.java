@@ -20,8 +20,8 @@ import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.keelfs.lock.LockOp;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.rpc.TransportKind;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionReply;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
@@ -93,7 +93,7 @@ final class LockRequestsTest {
         a.lock(FILE, true);
         b.lock(FILE, true);
         a.ask(
-                RpcMethod.CLOSE_SESSION,
+                Rpcs.CLOSE_SESSION,
                 CloseSessionRequest.newBuilder().setSession(a.session).build(),
                 CloseSessionReply.parser());
         assertTrue(b.noticed().getGranted());

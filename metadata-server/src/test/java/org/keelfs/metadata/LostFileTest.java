@@ -9,7 +9,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.MetadataProto.Command;
 import org.keelfs.wire.proto.MetadataProto.HeartbeatReply;
@@ -56,7 +56,7 @@ class LostFileTest {
             var drops =
                     TestServer.call(
                             server.connect("node1", Role.NODE),
-                            RpcMethod.HEARTBEAT,
+                            Rpcs.HEARTBEAT,
                             heartbeat.build(),
                             HeartbeatReply.parser());
             assertEquals(0, drops.getDropsCount(), "not before the fence");
@@ -73,8 +73,7 @@ class LostFileTest {
             var admin = server.connect("admin", Role.ADMIN);
             for (String node : List.of("node1", "node2")) {
                 var remove = RemoveNodeRequest.newBuilder().setNode(node).setForce(true).build();
-                var removed =
-                        TestServer.call(admin, RpcMethod.REMOVE_NODE, remove, NodeReply.parser());
+                var removed = TestServer.call(admin, Rpcs.REMOVE_NODE, remove, NodeReply.parser());
                 assertEquals(0, removed.getErrno(), removed.getMessage());
             }
             var unlink = TestServer.unlinkCommand(other.root, "f");

@@ -29,7 +29,6 @@ import org.keelfs.metadata.raft.MemberFile;
 import org.keelfs.model.FileSize;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.Role;
@@ -63,8 +62,8 @@ class MetadataServerTest {
                 a.batch(
                         TestServer.createCommand(a.root, "x"),
                         TestServer.unlinkCommand(a.root, "x"));
-        SubmitReply first = a.ask(RpcMethod.SUBMIT, batch, SubmitReply.parser());
-        SubmitReply again = a.ask(RpcMethod.SUBMIT, batch, SubmitReply.parser());
+        SubmitReply first = a.ask(Rpcs.SUBMIT, batch, SubmitReply.parser());
+        SubmitReply again = a.ask(Rpcs.SUBMIT, batch, SubmitReply.parser());
         assertEquals(0, first.getResults(1).getErrno());
         assertEquals(first.getResults(0).getInode(), again.getResults(0).getInode());
         assertEquals(0, again.getResults(0).getErrno());
@@ -197,7 +196,7 @@ class MetadataServerTest {
         var thief =
                 TestServer.call(
                         server.connect("node3", Role.NODE),
-                        RpcMethod.REGISTER_NODE,
+                        Rpcs.REGISTER_NODE,
                         TestServer.registration("node1", 9, 1, false).build(),
                         RegisterNodeReply.parser());
         assertTrue(thief.getRefused().contains("its certificate is for node3"));
@@ -285,7 +284,7 @@ class MetadataServerTest {
     private NodeReply change(ChangeNodeRequest.Builder request) throws Exception {
         return TestServer.call(
                 connected("admin", Role.ADMIN),
-                RpcMethod.CHANGE_NODE,
+                Rpcs.CHANGE_NODE,
                 request.build(),
                 NodeReply.parser());
     }
@@ -294,7 +293,7 @@ class MetadataServerTest {
         var _ =
                 TestServer.call(
                         connected("admin", Role.ADMIN),
-                        RpcMethod.HEAL,
+                        Rpcs.HEAL,
                         request.build(),
                         HealReply.parser());
     }
@@ -314,7 +313,7 @@ class MetadataServerTest {
         }
         return TestServer.call(
                 server.connect("admin", Role.ADMIN),
-                RpcMethod.REMOVE_NODE,
+                Rpcs.REMOVE_NODE,
                 RemoveNodeRequest.newBuilder().setId(node).setForce(force).build(),
                 NodeReply.parser());
     }
@@ -371,7 +370,7 @@ class MetadataServerTest {
     private StatusReply status() throws Exception {
         return TestServer.call(
                 connected("admin", Role.ADMIN),
-                RpcMethod.STATUS,
+                Rpcs.STATUS,
                 StatusRequest.getDefaultInstance(),
                 StatusReply.parser());
     }
@@ -389,7 +388,7 @@ class MetadataServerTest {
     private ChunkReportReply report(int node, long chunk) throws Exception {
         return TestServer.call(
                 connected("node" + node, Role.NODE),
-                RpcMethod.CHUNK_REPORT,
+                Rpcs.CHUNK_REPORT,
                 ChunkReportRequest.newBuilder().setNode(node).addChunks(chunk).build(),
                 ChunkReportReply.parser());
     }
@@ -444,10 +443,7 @@ class MetadataServerTest {
                 VolumeRequest.newBuilder().setCreate(VolumeInfo.newBuilder().setName("v")).build();
         assertEquals(
                 RpcStatus.REFUSED,
-                statusOf(
-                        () ->
-                                TestServer.call(
-                                        client, RpcMethod.VOLUME, create, VolumeReply.parser())));
+                statusOf(() -> TestServer.call(client, Rpcs.VOLUME, create, VolumeReply.parser())));
     }
 
     private HeartbeatReply heartbeat(int node, long dropped) throws Exception {
@@ -464,8 +460,7 @@ class MetadataServerTest {
         if (dropped != 0) {
             request.addDropped(dropped);
         }
-        return TestServer.call(
-                client, RpcMethod.HEARTBEAT, request.build(), HeartbeatReply.parser());
+        return TestServer.call(client, Rpcs.HEARTBEAT, request.build(), HeartbeatReply.parser());
     }
 
     private static void awaitReopened(TestServer.Mount mount) {

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.Parameter;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.EnumSource;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.rpc.TransportKind;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeasesReply;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeasesRequest;
@@ -50,7 +50,7 @@ final class NeighboursTest {
     }
 
     private CompletableFuture<LookupReply> looksUp(String name) {
-        return b.askAsync(RpcMethod.LOOKUP, b.lookupRequest(b.root, name), LookupReply.parser());
+        return b.askAsync(Rpcs.LOOKUP, b.lookupRequest(b.root, name), LookupReply.parser());
     }
 
     private void giveBack(int leases) throws Exception {
@@ -112,8 +112,7 @@ final class NeighboursTest {
         List<Long> files = lists(0).stream().map(DirectoryEntry::getInode).toList();
         var request = AcquireLeasesRequest.newBuilder().setSession(b.session).addAllInodes(files);
         request.addInodes(files.getFirst()).addInodes(999_999);
-        var call =
-                b.askAsync(RpcMethod.ACQUIRE_LEASES, request.build(), AcquireLeasesReply.parser());
+        var call = b.askAsync(Rpcs.ACQUIRE_LEASES, request.build(), AcquireLeasesReply.parser());
         long busy = a.recalled().getInode();
         for (int i = 1; i < files.size(); i++) {
             a.giveBack(a.recalled());
@@ -151,7 +150,7 @@ final class NeighboursTest {
 
     private CompletableFuture<ReadDirectoryReply> listing() {
         return b.askAsync(
-                RpcMethod.READ_DIRECTORY,
+                Rpcs.READ_DIRECTORY,
                 ReadDirectoryRequest.newBuilder()
                         .setSession(b.session)
                         .setInode(b.root)

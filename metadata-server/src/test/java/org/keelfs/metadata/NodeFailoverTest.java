@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.rpc.RpcClient;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.MetadataProto.FsckReply;
 import org.keelfs.wire.proto.MetadataProto.FsckRequest;
@@ -82,7 +82,7 @@ final class NodeFailoverTest {
         var mount = server.mount("a");
         var renewal = RenewRequest.newBuilder().setSession(mount.session);
         renewal.getReportBuilder().addMissedBuilder().setNode(3).setChunk(7);
-        var _ = mount.ask(RpcMethod.RENEW, renewal.build(), RenewReply.parser());
+        var _ = mount.ask(Rpcs.RENEW, renewal.build(), RenewReply.parser());
         server.restart();
         registerAll();
         assertEquals(List.of(3), catchingUp());
@@ -105,10 +105,10 @@ final class NodeFailoverTest {
         var _ =
                 TestServer.call(
                         admin,
-                        RpcMethod.HEAL,
+                        Rpcs.HEAL,
                         HealRequest.newBuilder().setResume(true).build(),
                         HealReply.parser());
-        var early = admin.call(RpcMethod.STATUS, StatusRequest.getDefaultInstance(), 10_000);
+        var early = admin.call(Rpcs.STATUS, StatusRequest.getDefaultInstance(), List.of(), 10_000);
         for (int node = 1; node <= 3; node++) {
             var _ = register(links.get(node - 1), node, 1);
         }
@@ -132,18 +132,17 @@ final class NodeFailoverTest {
     void aCheckOfAnEarlierTermHasToBeginAgain() throws IOException {
         var request = FsckRequest.newBuilder();
         request.setRun(
-                TestServer.call(admin(), RpcMethod.FSCK, request.build(), FsckReply.parser())
-                        .getRun());
+                TestServer.call(admin(), Rpcs.FSCK, request.build(), FsckReply.parser()).getRun());
         server.restart();
         registerAll();
         assertTrue(
-                TestServer.call(admin(), RpcMethod.FSCK, request.build(), FsckReply.parser())
+                TestServer.call(admin(), Rpcs.FSCK, request.build(), FsckReply.parser())
                         .getBeginAgain());
     }
 
     private void pauseHealing() throws IOException {
         var pause = HealRequest.newBuilder().setPause(true).build();
-        var _ = TestServer.call(admin(), RpcMethod.HEAL, pause, HealReply.parser());
+        var _ = TestServer.call(admin(), Rpcs.HEAL, pause, HealReply.parser());
     }
 
     private void registerAll() throws IOException {
@@ -167,7 +166,7 @@ final class NodeFailoverTest {
                         .setPort(ports.get(node - 1).port());
         request.addStarts(start);
         return TestServer.call(
-                link, RpcMethod.REGISTER_NODE, request.build(), RegisterNodeReply.parser());
+                link, Rpcs.REGISTER_NODE, request.build(), RegisterNodeReply.parser());
     }
 
     private RpcClient admin() throws IOException {
@@ -176,10 +175,7 @@ final class NodeFailoverTest {
 
     private StatusReply status() throws IOException {
         return TestServer.call(
-                admin(),
-                RpcMethod.STATUS,
-                StatusRequest.getDefaultInstance(),
-                StatusReply.parser());
+                admin(), Rpcs.STATUS, StatusRequest.getDefaultInstance(), StatusReply.parser());
     }
 
     private List<Integer> catchingUp() throws IOException {

@@ -22,9 +22,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.base.Errno;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.rpc.RpcClient;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.FsckReply;
@@ -92,7 +92,7 @@ final class NodeHealthTest {
             var _ =
                     TestServer.call(
                             links.getLast(),
-                            RpcMethod.REGISTER_NODE,
+                            Rpcs.REGISTER_NODE,
                             request,
                             RegisterNodeReply.parser());
         }
@@ -102,7 +102,7 @@ final class NodeHealthTest {
         var _ =
                 TestServer.call(
                         links.get(node - 1),
-                        RpcMethod.HEARTBEAT,
+                        Rpcs.HEARTBEAT,
                         request.setNode(node).setStart(1).build(),
                         HeartbeatReply.parser());
     }
@@ -118,7 +118,7 @@ final class NodeHealthTest {
 
     private StatusReply status() {
         return TestServer.call(
-                admin, RpcMethod.STATUS, StatusRequest.getDefaultInstance(), StatusReply.parser());
+                admin, Rpcs.STATUS, StatusRequest.getDefaultInstance(), StatusReply.parser());
     }
 
     private List<String> problems() {
@@ -139,12 +139,12 @@ final class NodeHealthTest {
                         .setNode(node)
                         .setDuty(duty)
                         .setMaintenanceMs(3_600_000);
-        return TestServer.call(admin, RpcMethod.CHANGE_NODE, request.build(), NodeReply.parser());
+        return TestServer.call(admin, Rpcs.CHANGE_NODE, request.build(), NodeReply.parser());
     }
 
     private NodeReply remove(String node) {
         var request = RemoveNodeRequest.newBuilder().setNode(node).build();
-        return TestServer.call(admin, RpcMethod.REMOVE_NODE, request, NodeReply.parser());
+        return TestServer.call(admin, Rpcs.REMOVE_NODE, request, NodeReply.parser());
     }
 
     private static void assertRefused(NodeReply reply, String why) {
@@ -167,13 +167,13 @@ final class NodeHealthTest {
                 .ignoreExceptions()
                 .until(
                         () ->
-                                !mount.ask(RpcMethod.STATFS, request, StatfsReply.parser())
+                                !mount.ask(Rpcs.STATFS, request, StatfsReply.parser())
                                         .getIncomplete());
     }
 
     private long freeBytes() {
         var request = StatfsRequest.newBuilder().setSession(mount.session).build();
-        return mount.ask(RpcMethod.STATFS, request, StatfsReply.parser()).getFreeBytes();
+        return mount.ask(Rpcs.STATFS, request, StatfsReply.parser()).getFreeBytes();
     }
 
     @Test
@@ -255,7 +255,7 @@ final class NodeHealthTest {
         var want =
                 LayoutWant.newBuilder().setInode(chunk.getInode()).setWrite(true).setNewEpoch(true);
         var request = LayoutRequest.newBuilder().setSession(mount.session).addWants(want).build();
-        Layout renewed = mount.ask(RpcMethod.LAYOUT, request, LayoutReply.parser()).getLayouts(0);
+        Layout renewed = mount.ask(Rpcs.LAYOUT, request, LayoutReply.parser()).getLayouts(0);
         assertTrue(renewed.getEpoch() > chunk.getEpoch(), renewed::toString);
         query.fail(RpcStatus.UNREACHABLE, "this node has no store");
         assertEquals(1, result(run).getLeft());
@@ -269,7 +269,7 @@ final class NodeHealthTest {
 
     private FsckReply fsck(long run) {
         var request = FsckRequest.newBuilder().setRun(run).build();
-        return TestServer.call(admin, RpcMethod.FSCK, request, FsckReply.parser());
+        return TestServer.call(admin, Rpcs.FSCK, request, FsckReply.parser());
     }
 
     @Test
@@ -442,7 +442,7 @@ final class NodeHealthTest {
         // The server begins no probes of its own while this one is open.
         Objects.requireNonNull(probes.poll(10, TimeUnit.SECONDS));
         var request = RemoveNodeRequest.newBuilder().setNode("node1").build();
-        var removal = admin.call(RpcMethod.REMOVE_NODE, request, TestServer.TIMEOUT_MS);
+        var removal = admin.call(Rpcs.REMOVE_NODE, request, List.of(), TestServer.TIMEOUT_MS);
         RpcRequest probe = Objects.requireNonNull(probes.poll(10, TimeUnit.SECONDS));
         assertEquals(0, newChunk().getErrno());
         probe.fail(RpcStatus.UNREACHABLE, "the node is gone");

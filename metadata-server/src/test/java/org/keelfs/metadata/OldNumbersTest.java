@@ -20,7 +20,7 @@ import org.keelfs.model.IdRanges;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionRights;
 import org.keelfs.model.VolumeRole;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.MetadataProto.Command;
 import org.keelfs.wire.proto.MetadataProto.LeaseMode;
@@ -62,7 +62,7 @@ final class OldNumbersTest {
         snapshot =
                 TestServer.call(
                                 server.connect("admin", Role.ADMIN),
-                                RpcMethod.SNAPSHOT,
+                                Rpcs.SNAPSHOT,
                                 create.build(),
                                 SnapshotReply.parser())
                         .getSnapshot()

@@ -6,14 +6,15 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.protobuf.ByteString;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.CompletionException;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionRequest;
 
 /** The server keeps the identity of each mount in memory, also after a restart. */
@@ -32,7 +33,7 @@ class OpenSessionTest {
                             .setMountId(ByteString.copyFrom(new byte[bytes]));
             var call =
                     mount.client.call(
-                            RpcMethod.OPEN_SESSION, request.build(), TestServer.TIMEOUT_MS);
+                            Rpcs.OPEN_SESSION, request.build(), List.of(), TestServer.TIMEOUT_MS);
             Throwable refused = assertThrows(CompletionException.class, call::join).getCause();
             assertEquals(RpcStatus.REFUSED, ((RpcException) refused).status());
             assertTrue(

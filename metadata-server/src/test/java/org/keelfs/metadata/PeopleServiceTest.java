@@ -32,13 +32,14 @@ import org.keelfs.model.IdRanges;
 import org.keelfs.model.SessionRights;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.report.PeopleReport;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.RpcTransport;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.pki.KeyRequest;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
@@ -194,10 +195,7 @@ final class PeopleServiceTest {
                         .setVolume(volume)
                         .setMountId(secret().substring(16));
         return TestServer.call(
-                connect(identity),
-                RpcMethod.OPEN_SESSION,
-                request.build(),
-                OpenSessionReply.parser());
+                connect(identity), Rpcs.OPEN_SESSION, request.build(), OpenSessionReply.parser());
     }
 
     private SessionRights rights(TlsIdentity identity) throws IOException {
@@ -210,13 +208,13 @@ final class PeopleServiceTest {
         return new PeopleReport(
                 request ->
                         TestServer.call(
-                                admin, RpcMethod.LIST_PEOPLE, request, ListPeopleReply.parser()));
+                                admin, Rpcs.LIST_PEOPLE, request, ListPeopleReply.parser()));
     }
 
     private StatusReply status() {
         return TestServer.call(
                 admin,
-                RpcMethod.STATUS,
+                Rpcs.STATUS,
                 StatusRequest.newBuilder().setRootHosts(true).build(),
                 StatusReply.parser());
     }
@@ -293,7 +291,7 @@ final class PeopleServiceTest {
         var volumes =
                 TestServer.call(
                         client,
-                        RpcMethod.VOLUME,
+                        Rpcs.VOLUME,
                         VolumeRequest.newBuilder().setList(true).build(),
                         VolumeReply.parser());
         assertEquals(
@@ -302,13 +300,13 @@ final class PeopleServiceTest {
         change(order(PeopleAction.ROLE_GRANT, "alice").setVolume("other"));
         assertEquals(
                 Errno.EACCES.number(), open(alice, "other").getErrno(), "a role without a key");
-        for (RpcMethod method :
+        for (Rpc<?, ?> method :
                 List.of(
-                        RpcMethod.STATUS,
-                        RpcMethod.LIST_PEOPLE,
-                        RpcMethod.CHANGE_PEOPLE,
-                        RpcMethod.INVITE,
-                        RpcMethod.BACKUP)) {
+                        Rpcs.STATUS,
+                        Rpcs.LIST_PEOPLE,
+                        Rpcs.CHANGE_PEOPLE,
+                        Rpcs.INVITE,
+                        Rpcs.BACKUP)) {
             assertFails(
                     RpcStatus.REFUSED,
                     () ->
@@ -403,7 +401,7 @@ final class PeopleServiceTest {
                         .setRights(RightsCodec.encode(WRITER));
         assertEquals(
                 0,
-                TestServer.call(admin, RpcMethod.INVITE, invitation.build(), InviteReply.parser())
+                TestServer.call(admin, Rpcs.INVITE, invitation.build(), InviteReply.parser())
                         .getErrno());
         TlsIdentity host = certified(JoinRequest.newBuilder().setProof(token).setHostname("web"));
         assertEquals(WRITER, rights(host));
@@ -449,7 +447,7 @@ final class PeopleServiceTest {
                 0,
                 TestServer.call(
                                 connect(add("alice").identity()),
-                                RpcMethod.OPEN_SESSION,
+                                Rpcs.OPEN_SESSION,
                                 copy.build(),
                                 OpenSessionReply.parser())
                         .getErrno());
@@ -484,7 +482,7 @@ final class PeopleServiceTest {
                 List.of(NamedId.newBuilder().setName("alice").setId(70_001).setUser(true).build()),
                 TestServer.call(
                                 admin,
-                                RpcMethod.RESOLVE_NAMES,
+                                Rpcs.RESOLVE_NAMES,
                                 question.build(),
                                 ResolveNamesReply.parser())
                         .getFoundList());
@@ -503,7 +501,7 @@ final class PeopleServiceTest {
     private List<String> audited(String user) {
         return TestServer.call(
                         admin,
-                        RpcMethod.AUDIT_READ,
+                        Rpcs.AUDIT_READ,
                         AuditReadRequest.newBuilder().setUser(user).build(),
                         AuditReadReply.parser())
                 .getEventsList()

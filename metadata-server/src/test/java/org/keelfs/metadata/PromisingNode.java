@@ -7,9 +7,9 @@ import java.net.InetSocketAddress;
 import java.util.List;
 import org.keelfs.rpc.RpcAuthority;
 import org.keelfs.rpc.RpcConfig;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcTransport;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.capability.CapabilityVerdict;
 import org.keelfs.security.capability.CapabilityVerifier;
 import org.keelfs.security.tls.Role;
@@ -41,7 +41,7 @@ final class PromisingNode {
         var reply =
                 TestServer.call(
                         server.connect(name, Role.NODE),
-                        RpcMethod.REGISTER_NODE,
+                        Rpcs.REGISTER_NODE,
                         TestServer.registration(name, identity, 1, false).setPort(port).build(),
                         RegisterNodeReply.parser());
         assertEquals("", reply.getRefused());

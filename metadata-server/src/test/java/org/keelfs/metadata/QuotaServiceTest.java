@@ -26,9 +26,9 @@ import org.keelfs.namespace.QuotaSearch;
 import org.keelfs.report.Concern;
 import org.keelfs.report.QuotaReport;
 import org.keelfs.rpc.RpcClient;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.QuotaAccount;
 import org.keelfs.schema.Tables;
 import org.keelfs.schema.Usage;
@@ -73,7 +73,7 @@ final class QuotaServiceTest {
     }
 
     private int set(SetQuotaRequest.Builder request) {
-        return TestServer.call(admin, RpcMethod.SET_QUOTA, request.build(), SetQuotaReply.parser())
+        return TestServer.call(admin, Rpcs.SET_QUOTA, request.build(), SetQuotaReply.parser())
                 .getErrno();
     }
 
@@ -81,7 +81,7 @@ final class QuotaServiceTest {
         return QuotaReport.all(
                 request ->
                         TestServer.call(
-                                admin, RpcMethod.LIST_QUOTAS, request, ListQuotasReply.parser()));
+                                admin, Rpcs.LIST_QUOTAS, request, ListQuotasReply.parser()));
     }
 
     private long mkdir(String name) {
@@ -92,7 +92,7 @@ final class QuotaServiceTest {
     void aCallBehindASlowMountDoesNotBringBackARemovedQuota() {
         var notice = new CompletableFuture<RpcRequest>();
         mount.quotaNotice = notice;
-        var slow = admin.call(RpcMethod.SET_QUOTA, on("/").setFiles(10).build(), 30_000);
+        var slow = admin.call(Rpcs.SET_QUOTA, on("/").setFiles(10).build(), List.of(), 30_000);
         RpcRequest held = notice.join();
         assertEquals(0, set(on("/").setRemove(true)));
         held.fail(RpcStatus.FAILED, "late");
@@ -107,14 +107,14 @@ final class QuotaServiceTest {
                 CompletionException.class,
                 () ->
                         mount.ask(
-                                RpcMethod.SET_QUOTA,
+                                Rpcs.SET_QUOTA,
                                 on("/").setFiles(1).build(),
                                 SetQuotaReply.parser()));
         assertThrows(
                 CompletionException.class,
                 () ->
                         mount.ask(
-                                RpcMethod.LIST_QUOTAS,
+                                Rpcs.LIST_QUOTAS,
                                 ListQuotasRequest.getDefaultInstance(),
                                 ListQuotasReply.parser()));
         assertEquals(Errno.ENOENT.number(), set(on("/none").setFiles(1)));
@@ -153,7 +153,7 @@ final class QuotaServiceTest {
         var status =
                 TestServer.call(
                         admin,
-                        RpcMethod.STATUS,
+                        Rpcs.STATUS,
                         StatusRequest.getDefaultInstance(),
                         StatusReply.parser());
         return QuotaReport.alerts(status).stream().map(Concern::text).toList();
@@ -186,7 +186,7 @@ final class QuotaServiceTest {
                 LayoutRequest.newBuilder()
                         .setSession(mount.session)
                         .addWants(LayoutWant.newBuilder().setInode(source).setFreeze(true));
-        var reply = mount.ask(RpcMethod.LAYOUT, freeze.build(), LayoutReply.parser());
+        var reply = mount.ask(Rpcs.LAYOUT, freeze.build(), LayoutReply.parser());
         assertTrue(mount.sealed(reply.getLayouts(0)));
         assertEquals(0, RawCommands.errno(mount, RawCommands.cloneInto(Caller.ROOT, source, copy)));
         assertEquals(0, set(on("/").setSize(10 << 20)));
@@ -301,7 +301,7 @@ final class QuotaServiceTest {
         for (TestServer.Mount other : List.of(server.mount("second"), server.mount("third"))) {
             var _ =
                     other.ask(
-                            RpcMethod.CLOSE_SESSION,
+                            Rpcs.CLOSE_SESSION,
                             CloseSessionRequest.newBuilder().setSession(other.session).build(),
                             CloseSessionReply.parser());
         }

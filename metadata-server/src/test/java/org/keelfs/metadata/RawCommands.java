@@ -4,7 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import com.google.protobuf.ByteString;
 import org.keelfs.model.Caller;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.AttributesCodec;
 import org.keelfs.wire.proto.MetadataProto.CloneCommandValue;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionReply;
@@ -121,7 +121,7 @@ final class RawCommands {
 
     static GetInodeReply getInode(TestServer.Mount mount, long inode) {
         return mount.ask(
-                RpcMethod.GET_INODE,
+                Rpcs.GET_INODE,
                 GetInodeRequest.newBuilder().setSession(mount.session).setInode(inode).build(),
                 GetInodeReply.parser());
     }
@@ -135,12 +135,12 @@ final class RawCommands {
                         .setAttributes(true)
                         .setRecall(true)
                         .setWrite(true);
-        return mount.ask(RpcMethod.READ_DIRECTORY, request.build(), ReadDirectoryReply.parser());
+        return mount.ask(Rpcs.READ_DIRECTORY, request.build(), ReadDirectoryReply.parser());
     }
 
     static void close(TestServer.Mount mount) {
         mount.ask(
-                RpcMethod.CLOSE_SESSION,
+                Rpcs.CLOSE_SESSION,
                 CloseSessionRequest.newBuilder().setSession(mount.session).build(),
                 CloseSessionReply.parser());
     }

@@ -6,7 +6,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.MetadataProto.Command;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
 import org.keelfs.wire.proto.MetadataProto.Recall;
@@ -21,8 +21,7 @@ class RepeatedCreateTest {
         try (var server = new TestServer(directory)) {
             TestServer.Mount a = server.mount("a");
             var create = a.batch(TestServer.createCommand(a.root, "new"));
-            CommandResult made =
-                    a.ask(RpcMethod.SUBMIT, create, SubmitReply.parser()).getResults(0);
+            CommandResult made = a.ask(Rpcs.SUBMIT, create, SubmitReply.parser()).getResults(0);
             long file = made.getInode().getInode();
             long generation = made.getLease().getGeneration();
             var _ =
@@ -31,7 +30,7 @@ class RepeatedCreateTest {
             var written = Command.newBuilder();
             written.getWriteBackBuilder().setInode(file).setSize(100);
             var _ = server.mount("b").submit(written);
-            SubmitReply again = a.ask(RpcMethod.SUBMIT, create, SubmitReply.parser());
+            SubmitReply again = a.ask(Rpcs.SUBMIT, create, SubmitReply.parser());
             assertFalse(again.getResults(0).hasLease());
         }
     }

@@ -18,9 +18,9 @@ import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.proto.MetadataProto.ChunkReportReply;
@@ -77,10 +77,7 @@ class RestoredServerTest {
             clients.put(node, server.connect("node" + node, Role.NODE));
         }
         return TestServer.call(
-                clients.get(node),
-                RpcMethod.REGISTER_NODE,
-                request.build(),
-                RegisterNodeReply.parser());
+                clients.get(node), Rpcs.REGISTER_NODE, request.build(), RegisterNodeReply.parser());
     }
 
     private void register(int... nodes) throws IOException {
@@ -103,7 +100,7 @@ class RestoredServerTest {
             var reply =
                     TestServer.call(
                             clients.get(node),
-                            RpcMethod.HEARTBEAT,
+                            Rpcs.HEARTBEAT,
                             request.build(),
                             HeartbeatReply.parser());
             store(node)
@@ -133,7 +130,7 @@ class RestoredServerTest {
     private boolean isRestored() throws IOException {
         return TestServer.call(
                         server.connect("admin", Role.ADMIN),
-                        RpcMethod.STATUS,
+                        Rpcs.STATUS,
                         StatusRequest.getDefaultInstance(),
                         StatusReply.parser())
                 .getRestored();
@@ -146,7 +143,7 @@ class RestoredServerTest {
         Layout layout = mount.layout(file, 0, true, 0);
         assertEquals(0, layout.getErrno());
         var close = CloseSessionRequest.newBuilder().setSession(mount.session).build();
-        mount.ask(RpcMethod.CLOSE_SESSION, close, CloseSessionReply.parser());
+        mount.ask(Rpcs.CLOSE_SESSION, close, CloseSessionReply.parser());
         return List.of(mount.session, file, layout.getChunk(), layout.getEpoch());
     }
 
@@ -173,7 +170,7 @@ class RestoredServerTest {
         RpcClient unchecked = server.connect("admin", Role.ADMIN);
         assertFails(
                 RpcStatus.BUSY,
-                () -> TestServer.call(unchecked, RpcMethod.REMOVE_NODE, order, NodeReply.parser()));
+                () -> TestServer.call(unchecked, Rpcs.REMOVE_NODE, order, NodeReply.parser()));
 
         register(1, 2, 3);
 
@@ -183,7 +180,7 @@ class RestoredServerTest {
         RpcClient again = server.connect("early", Role.CLIENT);
         assertFails(
                 RpcStatus.SESSION_GONE,
-                () -> TestServer.call(again, RpcMethod.RENEW, renewal, RenewReply.parser()));
+                () -> TestServer.call(again, Rpcs.RENEW, renewal, RenewReply.parser()));
         restart("true");
         register(1);
         var report = ChunkReportRequest.newBuilder().setNode(1).addChunks(lost.get(2)).build();
@@ -191,7 +188,7 @@ class RestoredServerTest {
                 0,
                 TestServer.call(
                                 clients.get(1),
-                                RpcMethod.CHUNK_REPORT,
+                                Rpcs.CHUNK_REPORT,
                                 report,
                                 ChunkReportReply.parser())
                         .getDropsCount());
@@ -237,8 +234,7 @@ class RestoredServerTest {
         var revoke = RevokeRequest.newBuilder().setName("thief").build();
         RpcClient admin = server.connect("admin", Role.ADMIN);
         assertEquals(
-                0,
-                TestServer.call(admin, RpcMethod.REVOKE, revoke, RevokeReply.parser()).getErrno());
+                0, TestServer.call(admin, Rpcs.REVOKE, revoke, RevokeReply.parser()).getErrno());
         return thief;
     }
 
@@ -247,7 +243,7 @@ class RestoredServerTest {
         var request = StatusRequest.getDefaultInstance();
         assertThrows(
                 CompletionException.class,
-                () -> TestServer.call(stolen, RpcMethod.STATUS, request, StatusReply.parser()));
+                () -> TestServer.call(stolen, Rpcs.STATUS, request, StatusReply.parser()));
     }
 
     @Test

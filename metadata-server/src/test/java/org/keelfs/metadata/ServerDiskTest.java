@@ -13,8 +13,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionReply;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
@@ -45,7 +45,7 @@ class ServerDiskTest {
     private static StatusReply status(TestServer server) throws IOException {
         return TestServer.call(
                 server.connect("admin", Role.ADMIN),
-                RpcMethod.STATUS,
+                Rpcs.STATUS,
                 StatusRequest.getDefaultInstance(),
                 StatusReply.parser());
     }
@@ -67,7 +67,7 @@ class ServerDiskTest {
             assertTrue(summary.startsWith("the disk of the metadata server is full"), summary);
             assertEquals(0, mount.create(mount.root, "f").getErrno());
             var close = CloseSessionRequest.newBuilder().setSession(mount.session).build();
-            mount.ask(RpcMethod.CLOSE_SESSION, close, CloseSessionReply.parser());
+            mount.ask(Rpcs.CLOSE_SESSION, close, CloseSessionReply.parser());
 
             reserve(server, 8);
             var next = server.mount("b");

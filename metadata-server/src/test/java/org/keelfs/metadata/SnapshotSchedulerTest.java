@@ -22,7 +22,7 @@ import org.keelfs.model.VolumeRole;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.SnapshotReport;
 import org.keelfs.rpc.RpcClient;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.AuditProto.AuditEvent;
 import org.keelfs.wire.proto.AuditProto.AuditReadReply;
@@ -59,10 +59,7 @@ final class SnapshotSchedulerTest {
 
     private static SnapshotReply change(RpcClient caller, SnapshotRequest.Builder request) {
         return TestServer.call(
-                caller,
-                RpcMethod.SNAPSHOT,
-                request.setVolume("main").build(),
-                SnapshotReply.parser());
+                caller, Rpcs.SNAPSHOT, request.setVolume("main").build(), SnapshotReply.parser());
     }
 
     private static SnapshotRequest.Builder keep(String keep) {
@@ -74,7 +71,7 @@ final class SnapshotSchedulerTest {
     private static ListSnapshotsReply list(RpcClient caller, boolean summaries) {
         return TestServer.call(
                 caller,
-                RpcMethod.LIST_SNAPSHOTS,
+                Rpcs.LIST_SNAPSHOTS,
                 ListSnapshotsRequest.newBuilder().setVolume("main").setSummaries(summaries).build(),
                 ListSnapshotsReply.parser());
     }
@@ -87,7 +84,7 @@ final class SnapshotSchedulerTest {
 
     private StatusReply status() {
         return TestServer.call(
-                admin, RpcMethod.STATUS, StatusRequest.getDefaultInstance(), StatusReply.parser());
+                admin, Rpcs.STATUS, StatusRequest.getDefaultInstance(), StatusReply.parser());
     }
 
     private static void await(Callable<Boolean> condition) {
@@ -126,7 +123,7 @@ final class SnapshotSchedulerTest {
         int id =
                 TestServer.call(
                                 admin,
-                                RpcMethod.VOLUME,
+                                Rpcs.VOLUME,
                                 VolumeRequest.newBuilder().setInfo("main").build(),
                                 VolumeReply.parser())
                         .getVolumes(0)
@@ -135,7 +132,7 @@ final class SnapshotSchedulerTest {
                 0,
                 TestServer.call(
                                 admin,
-                                RpcMethod.VOLUME_REMOVE,
+                                Rpcs.VOLUME_REMOVE,
                                 VolumeRemoveRequest.newBuilder().setName("main").setId(id).build(),
                                 VolumeChangeReply.parser())
                         .getErrno());
@@ -145,7 +142,7 @@ final class SnapshotSchedulerTest {
     private List<String> actions(String user) {
         return TestServer.call(
                         admin,
-                        RpcMethod.AUDIT_READ,
+                        Rpcs.AUDIT_READ,
                         AuditReadRequest.newBuilder().setUser(user).build(),
                         AuditReadReply.parser())
                 .getEventsList()

@@ -46,11 +46,12 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 import org.keelfs.model.SessionRights;
 import org.keelfs.model.VolumeRole;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.MetadataProto.Command;
 import org.keelfs.wire.proto.MetadataProto.Layout;
@@ -102,8 +103,9 @@ final class SnapshotServiceTest {
     private static CompletableFuture<SnapshotReply> change(
             RpcClient caller, SnapshotRequest.Builder request) {
         return caller.call(
-                        RpcMethod.SNAPSHOT,
+                        Rpcs.SNAPSHOT,
                         request.setVolume("main").build(),
+                        List.of(),
                         3 * TestServer.TIMEOUT_MS)
                 .thenApply(reply -> TestServer.decode(reply, SnapshotReply.parser()));
     }
@@ -138,7 +140,7 @@ final class SnapshotServiceTest {
     private static ListSnapshotsReply list(RpcClient caller) {
         return TestServer.call(
                 caller,
-                RpcMethod.LIST_SNAPSHOTS,
+                Rpcs.LIST_SNAPSHOTS,
                 ListSnapshotsRequest.newBuilder().setVolume("main").build(),
                 ListSnapshotsReply.parser());
     }
@@ -154,7 +156,7 @@ final class SnapshotServiceTest {
     private static CompletableFuture<Layout> layout(
             TestServer.Mount mount, long inode, LayoutWant.Builder want) {
         return mount.askAsync(
-                        RpcMethod.LAYOUT,
+                        Rpcs.LAYOUT,
                         LayoutRequest.newBuilder()
                                 .setSession(mount.session)
                                 .addWants(want.setInode(inode))
@@ -171,8 +173,8 @@ final class SnapshotServiceTest {
     }
 
     /** Lets a mount answer as usual, and returns the steps that it is asked for. */
-    private static List<RpcMethod> watch(TestServer.Mount mount) {
-        var steps = new CopyOnWriteArrayList<RpcMethod>();
+    private static List<Rpc<?, ?>> watch(TestServer.Mount mount) {
+        var steps = new CopyOnWriteArrayList<Rpc<?, ?>>();
         mount.snapshotSteps =
                 step -> {
                     steps.add(step.method());
@@ -185,7 +187,7 @@ final class SnapshotServiceTest {
     private static void onYield(TestServer.Mount mount, Consumer<RpcRequest> answer) {
         mount.snapshotSteps =
                 step -> {
-                    if (step.method() == RpcMethod.YIELD) {
+                    if (step.method() == Rpcs.YIELD) {
                         answer.accept(step);
                     } else {
                         step.reply(SyncMountReply.getDefaultInstance());
@@ -211,9 +213,9 @@ final class SnapshotServiceTest {
         assertTrue(held.get().getAbsent(), "the hold is over, and the lease is there");
         assertEquals(List.of(), names());
         assertEquals(List.of(), List.copyOf(writer.recalls));
-        List<RpcMethod> steps = watch(writer);
+        List<Rpc<?, ?>> steps = watch(writer);
         var _ = snapshot("s");
-        assertEquals(List.of(RpcMethod.SYNC_MOUNT, RpcMethod.YIELD), steps);
+        assertEquals(List.of(Rpcs.SYNC_MOUNT, Rpcs.YIELD), steps);
     }
 
     @Test
@@ -223,8 +225,8 @@ final class SnapshotServiceTest {
         var _ = server.createVolume("other");
         var writer = server.mount("writer");
         var stranger = server.mount("stranger", "other");
-        List<RpcMethod> ofStranger = watch(stranger);
-        List<RpcMethod> ofIdle = watch(server.mount("idle"));
+        List<Rpc<?, ?>> ofStranger = watch(stranger);
+        List<Rpc<?, ?>> ofIdle = watch(server.mount("idle"));
         long file = writer.create(writer.root, "f").getInode().getInode();
         long foreign = stranger.create(stranger.root, "f").getInode().getInode();
         onYield(
@@ -262,7 +264,7 @@ final class SnapshotServiceTest {
     void afterARestartASnapshotWaitsForTheGracePeriodAndAsksEachMountOnce() throws Exception {
         useLongTerms();
         var mount = server.mount("host");
-        List<RpcMethod> steps = watch(mount);
+        List<Rpc<?, ?>> steps = watch(mount);
         restart();
 
         assertBusy(create(admin, "s", ""), "reclaim");
@@ -271,7 +273,7 @@ final class SnapshotServiceTest {
         var _ = snapshot("s");
         var _ = snapshot("t");
 
-        assertEquals(List.of(RpcMethod.SYNC_MOUNT, RpcMethod.YIELD), steps);
+        assertEquals(List.of(Rpcs.SYNC_MOUNT, Rpcs.YIELD), steps);
     }
 
     @Test
@@ -381,7 +383,7 @@ final class SnapshotServiceTest {
             assertEquals(
                     EACCES,
                     mount.ask(
-                                    RpcMethod.BEGIN_PACK,
+                                    Rpcs.BEGIN_PACK,
                                     BeginPackRequest.newBuilder()
                                             .setSession(mount.session)
                                             .setInode(file)
@@ -470,7 +472,7 @@ final class SnapshotServiceTest {
         assertEquals(0, writer.acquire(file, LeaseMode.READ).getErrno());
         var _ = delete(admin, snapshot("gone"));
         Layout own = writer.layout(file, 0, false, epoch);
-        List<RpcMethod> steps = watch(writer);
+        List<Rpc<?, ?>> steps = watch(writer);
 
         var _ = snapshot("s");
 
@@ -481,7 +483,7 @@ final class SnapshotServiceTest {
         assertAll(
                 () ->
                         assertTrue(
-                                steps.contains(RpcMethod.YIELD),
+                                steps.contains(Rpcs.YIELD),
                                 "it could get WRITE during the hold, and use its layout"),
                 () -> assertFalse(later.getWritable(), "a layout under READ changes the snapshot"));
     }

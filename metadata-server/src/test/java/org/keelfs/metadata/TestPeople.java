@@ -12,7 +12,7 @@ import org.keelfs.join.JoinToken;
 import org.keelfs.model.SessionRights;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.rpc.RpcClient;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.pki.KeyRequest;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
@@ -34,7 +34,7 @@ final class TestPeople {
 
     static ChangePeopleReply change(RpcClient admin, ChangePeopleRequest.Builder request) {
         return TestServer.call(
-                admin, RpcMethod.CHANGE_PEOPLE, request.build(), ChangePeopleReply.parser());
+                admin, Rpcs.CHANGE_PEOPLE, request.build(), ChangePeopleReply.parser());
     }
 
     static ChangePeopleRequest.Builder hostSet(String name, SessionRights rights) {

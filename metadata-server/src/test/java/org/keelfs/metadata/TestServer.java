@@ -30,13 +30,14 @@ import org.keelfs.lock.RangeLock;
 import org.keelfs.metadata.log.LocalLog;
 import org.keelfs.metadata.service.ServerDisk;
 import org.keelfs.model.SessionId;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcAuthority;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcConfig;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcTransport;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.rpc.TransportKind;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.Role;
@@ -182,8 +183,8 @@ final class TestServer implements AutoCloseable {
     }
 
     static <M extends MessageLite> M call(
-            RpcClient client, RpcMethod method, MessageLite body, Parser<M> parser) {
-        return decode(client.call(method, body, 3 * TIMEOUT_MS).join(), parser);
+            RpcClient client, Rpc<?, ?> method, MessageLite body, Parser<M> parser) {
+        return decode(client.call(method, body, List.of(), 3 * TIMEOUT_MS).join(), parser);
     }
 
     static <M extends MessageLite> M decode(RpcReply reply, Parser<M> parser) {
@@ -201,7 +202,7 @@ final class TestServer implements AutoCloseable {
         opened.add(node);
         return call(
                 connect(name, Role.NODE),
-                RpcMethod.REGISTER_NODE,
+                Rpcs.REGISTER_NODE,
                 registration(name, identity, start, damaged).setPort(node.port()).build(),
                 RegisterNodeReply.parser());
     }
@@ -235,7 +236,7 @@ final class TestServer implements AutoCloseable {
     VolumeReply createVolume(String name) throws IOException {
         return call(
                 connect("admin", Role.ADMIN),
-                RpcMethod.VOLUME,
+                Rpcs.VOLUME,
                 VolumeRequest.newBuilder()
                         .setCreate(
                                 VolumeInfo.newBuilder()
@@ -309,16 +310,15 @@ final class TestServer implements AutoCloseable {
         }
 
         private void onRequest(RpcRequest request) {
-            if (request.method() == RpcMethod.QUOTA_NOTICE
+            if (request.method() == Rpcs.QUOTA_NOTICE
                     && quotaNotice instanceof CompletableFuture<RpcRequest> held
                     && held.complete(request)) {
                 return;
             }
-            if (request.method() == RpcMethod.LOCK_NOTICE) {
+            if (request.method() == Rpcs.LOCK_NOTICE) {
                 notices.add(request.decode(LockNoticeRequest.parser()));
                 request.reply(LockNoticeReply.getDefaultInstance());
-            } else if (request.method() == RpcMethod.SYNC_MOUNT
-                    || request.method() == RpcMethod.YIELD) {
+            } else if (request.method() == Rpcs.SYNC_MOUNT || request.method() == Rpcs.YIELD) {
                 snapshotSteps.accept(request);
             } else {
                 recalls.addAll(request.decode(RecallRequest.parser()).getRecallsList());
@@ -328,7 +328,7 @@ final class TestServer implements AutoCloseable {
 
         OpenSessionReply tryOpen() {
             return ask(
-                    RpcMethod.OPEN_SESSION,
+                    Rpcs.OPEN_SESSION,
                     OpenSessionRequest.newBuilder()
                             .setVolume(volume)
                             .setMountId(ByteString.copyFrom(mountId))
@@ -347,13 +347,14 @@ final class TestServer implements AutoCloseable {
             return reply;
         }
 
-        <M extends MessageLite> M ask(RpcMethod method, MessageLite body, Parser<M> parser) {
+        <M extends MessageLite> M ask(Rpc<?, ?> method, MessageLite body, Parser<M> parser) {
             return call(client, method, body, parser);
         }
 
         <M extends MessageLite> CompletableFuture<M> askAsync(
-                RpcMethod method, MessageLite body, Parser<M> parser) {
-            return client.call(method, body, TIMEOUT_MS).thenApply(reply -> decode(reply, parser));
+                Rpc<?, ?> method, MessageLite body, Parser<M> parser) {
+            return client.call(method, body, List.of(), TIMEOUT_MS)
+                    .thenApply(reply -> decode(reply, parser));
         }
 
         LookupRequest lookupRequest(long parent, String name) {
@@ -366,7 +367,7 @@ final class TestServer implements AutoCloseable {
         }
 
         LookupReply lookup(long parent, String name) {
-            return ask(RpcMethod.LOOKUP, lookupRequest(parent, name), LookupReply.parser());
+            return ask(Rpcs.LOOKUP, lookupRequest(parent, name), LookupReply.parser());
         }
 
         SubmitRequest batch(Command.Builder... commands) {
@@ -383,11 +384,11 @@ final class TestServer implements AutoCloseable {
         }
 
         SubmitReply submit(Command.Builder... commands) {
-            return ask(RpcMethod.SUBMIT, batch(commands), SubmitReply.parser());
+            return ask(Rpcs.SUBMIT, batch(commands), SubmitReply.parser());
         }
 
         CompletableFuture<SubmitReply> submitAsync(Command.Builder... commands) {
-            return askAsync(RpcMethod.SUBMIT, batch(commands), SubmitReply.parser());
+            return askAsync(Rpcs.SUBMIT, batch(commands), SubmitReply.parser());
         }
 
         CommandResult create(long parent, String name) {
@@ -395,17 +396,12 @@ final class TestServer implements AutoCloseable {
         }
 
         AcquireLeaseReply acquire(long inode, LeaseMode mode) {
-            return ask(
-                    RpcMethod.ACQUIRE_LEASE,
-                    acquireRequest(inode, mode),
-                    AcquireLeaseReply.parser());
+            return ask(Rpcs.ACQUIRE_LEASE, acquireRequest(inode, mode), AcquireLeaseReply.parser());
         }
 
         CompletableFuture<AcquireLeaseReply> acquireAsync(long inode, LeaseMode mode) {
             return askAsync(
-                    RpcMethod.ACQUIRE_LEASE,
-                    acquireRequest(inode, mode),
-                    AcquireLeaseReply.parser());
+                    Rpcs.ACQUIRE_LEASE, acquireRequest(inode, mode), AcquireLeaseReply.parser());
         }
 
         /** Learns the incarnation of a restarted server. */
@@ -426,7 +422,7 @@ final class TestServer implements AutoCloseable {
                             .setSession(session)
                             .setServerIncarnation(incarnation);
             request.addLeasesBuilder().setInode(inode).setWrite(true);
-            return ask(RpcMethod.RECLAIM_LEASES, request.build(), ReclaimLeasesReply.parser())
+            return ask(Rpcs.RECLAIM_LEASES, request.build(), ReclaimLeasesReply.parser())
                             .getGenerations(0)
                     != 0;
         }
@@ -449,7 +445,7 @@ final class TestServer implements AutoCloseable {
 
         ReturnLeaseReply giveBack(Recall recall, HandOver... handOvers) {
             return ask(
-                    RpcMethod.RETURN_LEASE,
+                    Rpcs.RETURN_LEASE,
                     ReturnLeaseRequest.newBuilder()
                             .setSession(session)
                             .setInode(recall.getInode())
@@ -462,7 +458,7 @@ final class TestServer implements AutoCloseable {
 
         Layout layout(long inode, long index, boolean write, long knownEpoch) {
             return ask(
-                            RpcMethod.LAYOUT,
+                            Rpcs.LAYOUT,
                             LayoutRequest.newBuilder()
                                     .setSession(session)
                                     .addWants(
@@ -479,7 +475,7 @@ final class TestServer implements AutoCloseable {
 
         boolean sealed(Layout layout) {
             return ask(
-                            RpcMethod.SEALED,
+                            Rpcs.SEALED,
                             SealedRequest.newBuilder()
                                     .setSession(session)
                                     .setChunk(layout.getChunk())
@@ -496,7 +492,7 @@ final class TestServer implements AutoCloseable {
                             .setInode(inode)
                             .setSequence(++lockSequence);
             LockCodec.encode(op, request);
-            return ask(RpcMethod.LOCK, request.build(), LockReply.parser());
+            return ask(Rpcs.LOCK, request.build(), LockReply.parser());
         }
 
         /** A write lock of the bytes 0 to 9. */
@@ -523,7 +519,7 @@ final class TestServer implements AutoCloseable {
 
         RenewReply renew(boolean reclaimed) {
             return ask(
-                    RpcMethod.RENEW,
+                    Rpcs.RENEW,
                     RenewRequest.newBuilder()
                             .setSession(session)
                             .setReclaimedIncarnation(reclaimed ? incarnation : 0)

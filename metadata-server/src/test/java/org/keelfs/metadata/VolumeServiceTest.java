@@ -33,7 +33,6 @@ import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.model.Caller;
 import org.keelfs.namespace.UsageRecount;
 import org.keelfs.rpc.RpcClient;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.SessionRow;
@@ -100,7 +99,7 @@ final class VolumeServiceTest {
 
     private static VolumeChangeReply remove(RpcClient caller, int id, boolean force) {
         return TestServer.call(
-                caller, RpcMethod.VOLUME_REMOVE, removal(id, force), VolumeChangeReply.parser());
+                caller, Rpcs.VOLUME_REMOVE, removal(id, force), VolumeChangeReply.parser());
     }
 
     private static VolumePasswdRequest change(int id, String from, String to) {
@@ -114,20 +113,20 @@ final class VolumeServiceTest {
 
     private VolumeChangeReply passwd(int id, String from, String to) {
         return TestServer.call(
-                admin, RpcMethod.VOLUME_PASSWD, change(id, from, to), VolumeChangeReply.parser());
+                admin, Rpcs.VOLUME_PASSWD, change(id, from, to), VolumeChangeReply.parser());
     }
 
     private static VolumeReply list(RpcClient caller) {
         return TestServer.call(
                 caller,
-                RpcMethod.VOLUME,
+                Rpcs.VOLUME,
                 VolumeRequest.newBuilder().setList(true).build(),
                 VolumeReply.parser());
     }
 
     private StatusReply status() {
         return TestServer.call(
-                admin, RpcMethod.STATUS, StatusRequest.getDefaultInstance(), StatusReply.parser());
+                admin, Rpcs.STATUS, StatusRequest.getDefaultInstance(), StatusReply.parser());
     }
 
     private void awaitRemoved() {
@@ -147,7 +146,7 @@ final class VolumeServiceTest {
                         .setPassword(ByteString.copyFromUtf8("secret"));
         assertEquals(
                 "",
-                TestServer.call(admin, RpcMethod.INVITE, request.build(), InviteReply.parser())
+                TestServer.call(admin, Rpcs.INVITE, request.build(), InviteReply.parser())
                         .getMessage());
     }
 
@@ -155,7 +154,7 @@ final class VolumeServiceTest {
         var events =
                 TestServer.call(
                         admin,
-                        RpcMethod.AUDIT_READ,
+                        Rpcs.AUDIT_READ,
                         AuditReadRequest.getDefaultInstance(),
                         AuditReadReply.parser());
         return events.getEventsList().stream()
@@ -182,7 +181,7 @@ final class VolumeServiceTest {
                 CompletionException.class,
                 () ->
                         mount.ask(
-                                RpcMethod.VOLUME_PASSWD,
+                                Rpcs.VOLUME_PASSWD,
                                 change(id, "first", "mine"),
                                 VolumeChangeReply.parser()));
         assertEquals(0, mount.create(mount.root, "goes on").getErrno());
@@ -204,13 +203,19 @@ final class VolumeServiceTest {
         var beat = HeartbeatRequest.newBuilder().setNode(1).setStart(1).build();
         log.hold();
         var changed =
-                admin.call(RpcMethod.VOLUME_PASSWD, change(id, "", "new"), TestServer.TIMEOUT_MS);
+                admin.call(
+                        Rpcs.VOLUME_PASSWD,
+                        change(id, "", "new"),
+                        List.of(),
+                        TestServer.TIMEOUT_MS);
         var removed =
-                admin.call(RpcMethod.VOLUME_REMOVE, removal(id, false), TestServer.TIMEOUT_MS);
+                admin.call(
+                        Rpcs.VOLUME_REMOVE, removal(id, false), List.of(), TestServer.TIMEOUT_MS);
         await().until(() -> status().getGarbageChunks() == 1);
         var repeated =
-                admin.call(RpcMethod.VOLUME_REMOVE, removal(id, false), TestServer.TIMEOUT_MS);
-        var orders = node.call(RpcMethod.HEARTBEAT, beat, TestServer.TIMEOUT_MS);
+                admin.call(
+                        Rpcs.VOLUME_REMOVE, removal(id, false), List.of(), TestServer.TIMEOUT_MS);
+        var orders = node.call(Rpcs.HEARTBEAT, beat, List.of(), TestServer.TIMEOUT_MS);
         assertThrows(
                 TimeoutException.class,
                 () ->
@@ -249,7 +254,7 @@ final class VolumeServiceTest {
         var again = OpenSessionRequest.newBuilder().setVolume(NAME).setVolumeId(id).build();
         assertEquals(
                 Errno.ENODEV.number(),
-                host.ask(RpcMethod.OPEN_SESSION, again, OpenSessionReply.parser()).getErrno());
+                host.ask(Rpcs.OPEN_SESSION, again, OpenSessionReply.parser()).getErrno());
         assertEquals(Errno.ENOENT.number(), person.tryOpen().getErrno());
         assertEquals(Errno.ENOENT.number(), named.tryOpen().getErrno());
         assertEquals(
@@ -304,7 +309,7 @@ final class VolumeServiceTest {
         var quota = SetQuotaRequest.newBuilder().setVolume(NAME).setUser("1500").setFiles(9);
         assertEquals(
                 0,
-                TestServer.call(admin, RpcMethod.SET_QUOTA, quota.build(), SetQuotaReply.parser())
+                TestServer.call(admin, Rpcs.SET_QUOTA, quota.build(), SetQuotaReply.parser())
                         .getErrno());
         assertEquals(0, remove(admin, id, true).getErrno());
         await().pollInterval(Duration.ofMillis(10))
@@ -326,8 +331,9 @@ final class VolumeServiceTest {
                         .setReplicas(3)
                         .setSlot(ByteString.copyFromUtf8("slot"));
         owner.call(
-                        RpcMethod.CHANGE_KEYS,
+                        Rpcs.CHANGE_KEYS,
                         ChangeKeysRequest.newBuilder().setVolume(NAME).setCreate(wanted).build(),
+                        List.of(),
                         TestServer.TIMEOUT_MS)
                 .join()
                 .release();

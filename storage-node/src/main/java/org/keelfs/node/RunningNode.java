@@ -47,6 +47,7 @@ import org.keelfs.process.DaemonProcess;
 import org.keelfs.process.Diagnosis;
 import org.keelfs.process.LastLogError;
 import org.keelfs.rpc.LeaderFinder;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcAuthority;
 import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcConfig;
@@ -55,6 +56,7 @@ import org.keelfs.rpc.RpcServer;
 import org.keelfs.rpc.RpcStatistics;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.RpcTransport;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.capability.CapabilityVerifier;
 import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
@@ -401,19 +403,26 @@ public final class RunningNode implements AutoCloseable {
     }
 
     private void onRequest(RpcRequest request) {
-        switch (request.method()) {
-            case SECTORS -> sectors.onSectors(request, hashers);
-            case PUSH -> pushes.onPush(request);
-            case DROP_CHUNKS -> {
-                drops.onDrops(request.decode(DropChunksRequest.parser()).getDropsList());
-                request.reply(DropChunksReply.getDefaultInstance());
-            }
-            case MOVE_CHUNK -> mover.onOrder(request);
-            case REBUILD -> mover.onRebuild(request, pool);
-            case INSPECT_CHUNKS -> inspections.onInspect(request);
-            case LIST_CHUNKS -> inspections.onList(request);
-            case DIAGNOSE -> startThread("diagnosis", () -> diagnose(request));
-            default -> request.fail(RpcStatus.REFUSED, "not a call for a storage node");
+        Rpc<?, ?> method = request.method();
+        if (method == Rpcs.SECTORS) {
+            sectors.onSectors(request, hashers);
+        } else if (method == Rpcs.PUSH) {
+            pushes.onPush(request);
+        } else if (method == Rpcs.DROP_CHUNKS) {
+            drops.onDrops(request.decode(DropChunksRequest.parser()).getDropsList());
+            request.reply(DropChunksReply.getDefaultInstance());
+        } else if (method == Rpcs.MOVE_CHUNK) {
+            mover.onOrder(request);
+        } else if (method == Rpcs.REBUILD) {
+            mover.onRebuild(request, pool);
+        } else if (method == Rpcs.INSPECT_CHUNKS) {
+            inspections.onInspect(request);
+        } else if (method == Rpcs.LIST_CHUNKS) {
+            inspections.onList(request);
+        } else if (method == Rpcs.DIAGNOSE) {
+            startThread("diagnosis", () -> diagnose(request));
+        } else {
+            request.fail(RpcStatus.REFUSED, "not a call for a storage node");
         }
     }
 

@@ -26,8 +26,8 @@ import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.ValueRun;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.capability.CapabilityRights;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.PushTags;
@@ -70,7 +70,7 @@ final class PushTest {
         for (int target : targets) {
             push.addTargetsBuilder().setNode(target);
         }
-        return from.call(RpcMethod.PUSH, push.build(), List.of(pushed.retain()), 10_000)
+        return from.call(Rpcs.PUSH, push.build(), List.of(pushed.retain()), 10_000)
                 .join()
                 .decode(PushReply.parser());
     }
@@ -86,7 +86,7 @@ final class PushTest {
                         .message()
                         .toBuilder();
         frame.setPushTag(PushTags.of(ByteString.copyFromUtf8("1"), bytes.bytes()));
-        return from.call(RpcMethod.SECTORS, frame.build(), 10_000)
+        return from.call(Rpcs.SECTORS, frame.build(), List.of(), 10_000)
                 .join()
                 .decode(SectorBatchReply.parser());
     }

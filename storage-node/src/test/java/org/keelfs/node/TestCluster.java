@@ -28,12 +28,12 @@ import org.keelfs.register.RegisterRequest;
 import org.keelfs.rpc.RpcAuthority;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcConfig;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcServer;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.RpcTransport;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.capability.CapabilityKeys;
 import org.keelfs.security.capability.CapabilitySigner;
 import org.keelfs.security.pki.CertificateAuthority;
@@ -147,8 +147,8 @@ final class TestCluster implements AutoCloseable {
 
     private void onRequest(RpcRequest request) {
         long now = System.currentTimeMillis();
-        switch (request.method()) {
-            case REGISTER_NODE -> {
+        switch (request.method().name()) {
+            case "REGISTER_NODE" -> {
                 registrations.add(request.decode(RegisterNodeRequest.parser()));
                 if (busy.getAndUpdate(left -> Math.max(0, left - 1)) > 0) {
                     request.reply(
@@ -168,7 +168,7 @@ final class TestCluster implements AutoCloseable {
                                 .setHeartbeatMs(heartbeatMs)
                                 .build());
             }
-            case HEARTBEAT -> {
+            case "HEARTBEAT" -> {
                 heartbeats.incrementAndGet();
                 dropped.addAll(request.decode(HeartbeatRequest.parser()).getDroppedList());
                 var orders = new ArrayList<DropChunk>();
@@ -181,16 +181,16 @@ final class TestCluster implements AutoCloseable {
                                 .addAllRevocations(revocations)
                                 .build());
             }
-            case CHUNK_REPORT -> {
+            case "CHUNK_REPORT" -> {
                 reports.put(
                         heartbeats.get(),
                         request.decode(ChunkReportRequest.parser()).getChunksList());
                 request.reply(ChunkReportReply.getDefaultInstance());
                 registered.countDown();
             }
-            case FIND_LEADER ->
+            case "FIND_LEADER" ->
                     request.reply(FindLeaderReply.newBuilder().setIncarnation(1).build());
-            case LOCATE_NODE -> request.fail(RpcStatus.REFUSED, "there is no other node");
+            case "LOCATE_NODE" -> request.fail(RpcStatus.REFUSED, "there is no other node");
             default -> throw new IllegalStateException("unexpected " + request.method());
         }
     }
@@ -242,7 +242,7 @@ final class TestCluster implements AutoCloseable {
         }
         var frame = RegisterCodec.encodeRequests(signed, operations);
         RpcReply reply =
-                calls.call(RpcMethod.SECTORS, frame.message(), frame.payload(), TIMEOUT_MS)
+                calls.call(Rpcs.SECTORS, frame.message(), frame.payload(), TIMEOUT_MS)
                         .get(TIMEOUT_MS, TimeUnit.MILLISECONDS);
         return RegisterCodec.decodeReplies(
                         reply.decode(SectorBatchReply.parser()), reply.payload(), requests.length)

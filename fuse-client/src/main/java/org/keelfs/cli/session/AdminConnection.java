@@ -21,7 +21,6 @@ import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.RpcTransport;
 import org.keelfs.rpc.Rpcs;
@@ -372,8 +371,7 @@ public final class AdminConnection implements AutoCloseable {
     private <Q extends Message, R extends Message> R call(Rpc<Q, R> method, Q body, long timeoutMs)
             throws InterruptedException {
         // A snapshot waits for the suspension of a silent mount.
-        long busyMs =
-                method.method() == RpcMethod.SNAPSHOT ? Deadlines.ATTEMPT_MAX_MS : CALL_TIMEOUT_MS;
+        long busyMs = method == Rpcs.SNAPSHOT ? Deadlines.ATTEMPT_MAX_MS : CALL_TIMEOUT_MS;
         long busyUntilNs = System.nanoTime() + busyMs * 1_000_000;
         int broken = 0;
         while (true) {

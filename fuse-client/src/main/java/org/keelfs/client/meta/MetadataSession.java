@@ -218,7 +218,7 @@ public final class MetadataSession implements AutoCloseable {
                 if (e.status() == RpcStatus.SESSION_GONE) {
                     onSessionGone(id);
                     if (within != ANY_SESSION) {
-                        throw new SessionGoneException(method.method());
+                        throw new SessionGoneException(method);
                     }
                 } else if (!Answers.isRetryable(e.status())) {
                     throw new FsException(Errno.EIO, method + ": " + e.getMessage());
@@ -586,20 +586,23 @@ public final class MetadataSession implements AutoCloseable {
     // ---- calls from the server ----
 
     private void onRequest(RpcRequest request) {
-        switch (request.method()) {
-            case RECALL -> onRecall(request);
-            case QUOTA_NOTICE -> blocking.execute(() -> news.onQuotaNotice(request));
-            case DIAGNOSE -> blocking.execute(() -> request.reply(listener.diagnose()));
-            case SYNC_MOUNT, YIELD -> listener.onSnapshotStep(request);
-            case LOCK_NOTICE -> {
-                LockNoticeRequest notice = request.decode(LockNoticeRequest.parser());
-                if (isCurrent(notice.getSession())) {
-                    blocking.execute(() -> listener.onLockNotice(notice));
-                }
-                request.reply(LockNoticeReply.getDefaultInstance());
+        Rpc<?, ?> method = request.method();
+        if (method == Rpcs.RECALL) {
+            onRecall(request);
+        } else if (method == Rpcs.QUOTA_NOTICE) {
+            blocking.execute(() -> news.onQuotaNotice(request));
+        } else if (method == Rpcs.DIAGNOSE) {
+            blocking.execute(() -> request.reply(listener.diagnose()));
+        } else if (method == Rpcs.SYNC_MOUNT || method == Rpcs.YIELD) {
+            listener.onSnapshotStep(request);
+        } else if (method == Rpcs.LOCK_NOTICE) {
+            LockNoticeRequest notice = request.decode(LockNoticeRequest.parser());
+            if (isCurrent(notice.getSession())) {
+                blocking.execute(() -> listener.onLockNotice(notice));
             }
-            default ->
-                    request.fail(RpcStatus.REFUSED, "a mount does not answer " + request.method());
+            request.reply(LockNoticeReply.getDefaultInstance());
+        } else {
+            request.fail(RpcStatus.REFUSED, "a mount does not answer " + method);
         }
     }
 

@@ -15,7 +15,6 @@ import org.keelfs.model.InodeId;
 import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.MessageLimits;
@@ -162,7 +161,7 @@ public final class RestartedServer {
                                 rpc.call(
                                         method,
                                         question,
-                                        method.method() == RpcMethod.BEGIN_RESUME
+                                        method == Rpcs.BEGIN_RESUME
                                                 ? Deadlines.ATTEMPT_MAX_MS
                                                 : ATTEMPT_MS),
                                 "metadata server, " + method);

@@ -5,8 +5,8 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.client.vfs.FinalFlush;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.SnapshotProto.SyncMountReply;
 import org.keelfs.wire.proto.SnapshotProto.YieldReply;
 
@@ -20,7 +20,7 @@ record SnapshotSteps(FinalFlush flush, ChunkIo io, Executor blocking) {
 
     /** Answers SYNC_MOUNT or YIELD. Never waits. */
     void onRequest(RpcRequest request) {
-        if (request.method() == RpcMethod.YIELD) {
+        if (request.method() == Rpcs.YIELD) {
             io.yieldEpochs();
             request.reply(YieldReply.getDefaultInstance());
             return;

@@ -20,9 +20,9 @@ import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.ValueRun;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.GarbledFrameException;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.RegisterCodec;
@@ -217,7 +217,8 @@ final class NodeLink {
 
     /** Sends an empty frame. The result says whether the node answers. */
     CompletableFuture<Boolean> probe() {
-        return client.call(RpcMethod.SECTORS, SectorBatchRequest.getDefaultInstance(), attemptMs)
+        return client.call(
+                        Rpcs.SECTORS, SectorBatchRequest.getDefaultInstance(), List.of(), attemptMs)
                 .handle(
                         (reply, thrown) -> {
                             if (thrown != null) {
@@ -461,7 +462,7 @@ final class NodeLink {
         }
         var encoded = RegisterCodec.encodeRequests(capabilities, operations);
         frame.operations.forEach(operation -> release(operation.request));
-        var call = client.call(RpcMethod.SECTORS, encoded.message(), encoded.payload(), attemptMs);
+        var call = client.call(Rpcs.SECTORS, encoded.message(), encoded.payload(), attemptMs);
         var _ = call.whenComplete((reply, thrown) -> onReply(frame, reply, thrown));
     }
 

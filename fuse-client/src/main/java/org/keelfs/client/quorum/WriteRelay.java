@@ -19,7 +19,6 @@ import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.model.NodeId;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.GarbledFrameException;
@@ -183,7 +182,7 @@ public final class WriteRelay {
                 run.link(next.relay)
                         .pushes()
                         .call(
-                                RpcMethod.PUSH,
+                                Rpcs.PUSH,
                                 run.push(next.relay),
                                 List.of(run.bytes().retain()),
                                 RelayPolicy.PUSH_MS);
@@ -229,7 +228,7 @@ public final class WriteRelay {
         var _ =
                 run.link(node)
                         .client()
-                        .call(RpcMethod.SECTORS, run.frame(node), config.attemptMs())
+                        .call(Rpcs.SECTORS, run.frame(node), List.of(), config.attemptMs())
                         .thenApply(reply -> answerOf(reply, push.relay, run, node))
                         .whenComplete(
                                 (answer, _) -> {

@@ -24,9 +24,9 @@ import org.keelfs.base.FsException;
 import org.keelfs.cli.admin.FsckCommand;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.rpc.RpcConfig;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcTransport;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
@@ -94,7 +94,7 @@ final class AdminFailoverTest {
         if (server < leader) {
             return;
         }
-        if (call.method() == RpcMethod.FIND_LEADER) {
+        if (call.method() == Rpcs.FIND_LEADER) {
             call.reply(
                     FindLeaderReply.newBuilder()
                             .addAllMembers(members)
@@ -103,7 +103,7 @@ final class AdminFailoverTest {
                             .build());
             return;
         }
-        if (call.method() == RpcMethod.FSCK) {
+        if (call.method() == Rpcs.FSCK) {
             checkRuns.add(call.decode(FsckRequest.parser()).getRun());
         }
         MessageLite answer = (server == 1 ? before : after).poll();

@@ -82,8 +82,8 @@ final class VolumePasswdTest {
     }
 
     private void answer(RpcRequest call) {
-        switch (call.method()) {
-            case VOLUME -> {
+        switch (call.method().name()) {
+            case "VOLUME" -> {
                 var request = call.decode(VolumeRequest.parser());
                 call.reply(
                         VolumeReply.newBuilder()
@@ -93,7 +93,7 @@ final class VolumePasswdTest {
                                                 : List.of(volumes.get(request.getInfo())))
                                 .build());
             }
-            case VOLUME_PASSWD -> {
+            case "VOLUME_PASSWD" -> {
                 var request = call.decode(VolumePasswdRequest.parser());
                 if (!losesCalls) {
                     volumes.computeIfPresent(

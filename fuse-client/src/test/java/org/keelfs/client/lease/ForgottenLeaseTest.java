@@ -17,9 +17,10 @@ import org.keelfs.client.meta.Replies;
 import org.keelfs.client.meta.TestSession;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcCaller;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.MetadataProto;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseReply;
 
@@ -43,9 +44,9 @@ class ForgottenLeaseTest {
     private static final class Answering implements RpcCaller {
         @Override
         public CompletableFuture<RpcReply> call(
-                RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+                Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
             return Replies.of(
-                    method == RpcMethod.OPEN_SESSION
+                    method == Rpcs.OPEN_SESSION
                             ? Replies.opened(1).build()
                             : ReturnLeaseReply.getDefaultInstance());
         }

@@ -32,8 +32,8 @@ import org.keelfs.client.meta.RestartedServer;
 import org.keelfs.client.meta.TestSession;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcCaller;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.MessageLimits;
@@ -108,23 +108,24 @@ class LeaseReclaimTest {
 
         @Override
         public CompletableFuture<RpcReply> call(
-                RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
-            return switch (method) {
-                case OPEN_SESSION ->
+                Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+            return switch (method.name()) {
+                case "OPEN_SESSION" ->
                         Replies.of(
                                 Replies.opened(1)
                                         .setRenewMs(1)
                                         .setServerIncarnation(incarnation.get())
                                         .build());
-                case RENEW -> {
+                case "RENEW" -> {
                     reclaimed = ((RenewRequest) body).getReclaimedIncarnation();
                     yield Replies.of(
                             RenewReply.newBuilder()
                                     .setServerIncarnation(incarnation.get())
                                     .build());
                 }
-                case RECLAIM_LEASES -> reclaim((ReclaimLeasesRequest) body);
-                case ACQUIRE_LEASE -> acquired.isDone() ? Replies.failed(RpcStatus.REFUSED) : ask();
+                case "RECLAIM_LEASES" -> reclaim((ReclaimLeasesRequest) body);
+                case "ACQUIRE_LEASE" ->
+                        acquired.isDone() ? Replies.failed(RpcStatus.REFUSED) : ask();
                 default -> takeBack(body);
             };
         }

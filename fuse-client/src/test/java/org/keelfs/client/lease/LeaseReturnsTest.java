@@ -27,10 +27,11 @@ import org.keelfs.client.meta.Replies;
 import org.keelfs.client.meta.TestSession;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcCaller;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.MetadataProto;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseReply;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseRequest;
@@ -58,8 +59,8 @@ class LeaseReturnsTest {
 
         @Override
         public CompletableFuture<RpcReply> call(
-                RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
-            if (method == RpcMethod.OPEN_SESSION) {
+                Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+            if (method == Rpcs.OPEN_SESSION) {
                 return Replies.of(Replies.opened(1).build());
             }
             if (body instanceof ReturnLeaseRequest request) {

@@ -20,9 +20,10 @@ import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.client.meta.QuietListener;
 import org.keelfs.client.meta.Replies;
 import org.keelfs.client.meta.TestSession;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcCaller;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.MetadataProto.LeaseGrant;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseReply;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseRequest;
@@ -47,8 +48,8 @@ class ReturnQueueTest {
 
         @Override
         public CompletableFuture<RpcReply> call(
-                RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
-            if (method == RpcMethod.OPEN_SESSION) {
+                Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+            if (method == Rpcs.OPEN_SESSION) {
                 return Replies.of(Replies.opened(1).build());
             }
             MessageLite reply =

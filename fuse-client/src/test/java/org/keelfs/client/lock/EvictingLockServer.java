@@ -21,8 +21,8 @@ import org.keelfs.lock.LockTableConfig;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Leasable;
 import org.keelfs.model.SessionId;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcCaller;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.LockCodec;
@@ -117,15 +117,15 @@ final class EvictingLockServer implements RpcCaller, LockEffects, LeaseEffects {
 
     @Override
     public synchronized CompletableFuture<RpcReply> call(
-            RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
-        return switch (method) {
-            case OPEN_SESSION -> {
+            Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+        return switch (method.name()) {
+            case "OPEN_SESSION" -> {
                 var at = opening == null ? CompletableFuture.<Void>completedFuture(null) : opening;
                 opening = null;
                 yield at.thenCompose(_ -> Replies.of(open()));
             }
-            case LOCK -> lock((LockRequest) body);
-            case RENEW -> Replies.of(RenewReply.getDefaultInstance());
+            case "LOCK" -> lock((LockRequest) body);
+            case "RENEW" -> Replies.of(RenewReply.getDefaultInstance());
             default -> Replies.failed(RpcStatus.REFUSED);
         };
     }

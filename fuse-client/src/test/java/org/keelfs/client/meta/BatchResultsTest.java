@@ -30,9 +30,9 @@ class BatchResultsTest {
     private final List<SubmitReply> arrived = new ArrayList<>();
     private final RpcCaller server =
             (method, _, _, _) ->
-                    switch (method) {
-                        case OPEN_SESSION -> Replies.of(Replies.opened(1).build());
-                        case SUBMIT ->
+                    switch (method.name()) {
+                        case "OPEN_SESSION" -> Replies.of(Replies.opened(1).build());
+                        case "SUBMIT" ->
                                 Replies.of(
                                         submits.getAndIncrement() == 0
                                                 ? SubmitReply.getDefaultInstance()

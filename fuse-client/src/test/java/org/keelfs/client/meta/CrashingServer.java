@@ -10,9 +10,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.keelfs.buffer.PayloadBuffer;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.proto.MetadataProto.Command;
@@ -88,7 +88,7 @@ final class CrashingServer implements RpcCaller {
 
     @Override
     public CompletableFuture<RpcReply> call(
-            RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+            Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
         var answer = new CompletableFuture<RpcReply>();
         long requestMs;
         long answerMs;
@@ -134,14 +134,14 @@ final class CrashingServer implements RpcCaller {
                         TimeUnit.MILLISECONDS);
     }
 
-    private synchronized MessageLite answer(RpcMethod method, MessageLite body) {
+    private synchronized MessageLite answer(Rpc<?, ?> method, MessageLite body) {
         if (!up) {
             throw new RpcException(RpcStatus.UNREACHABLE, "down");
         }
-        return switch (method) {
-            case OPEN_SESSION -> open();
-            case RENEW -> renew((RenewRequest) body);
-            case SUBMIT -> submit((SubmitRequest) body);
+        return switch (method.name()) {
+            case "OPEN_SESSION" -> open();
+            case "RENEW" -> renew((RenewRequest) body);
+            case "SUBMIT" -> submit((SubmitRequest) body);
 
             default -> throw new RpcException(RpcStatus.REFUSED, method.name());
         };

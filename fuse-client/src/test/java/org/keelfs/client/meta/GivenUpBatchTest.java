@@ -51,9 +51,9 @@ class GivenUpBatchTest {
     void aFinalRefusalEndsTheRepetitions(RpcStatus refusal) throws InterruptedException {
         RpcCaller server =
                 (method, _, _, _) ->
-                        switch (method) {
-                            case OPEN_SESSION -> Replies.of(Replies.opened(1).build());
-                            case SUBMIT -> Replies.failed(refusal);
+                        switch (method.name()) {
+                            case "OPEN_SESSION" -> Replies.of(Replies.opened(1).build());
+                            case "SUBMIT" -> Replies.failed(refusal);
                             default -> Replies.failed(RpcStatus.UNREACHABLE);
                         };
         try (var mount = new TestSession(server, new QuietListener(), 10_000)) {

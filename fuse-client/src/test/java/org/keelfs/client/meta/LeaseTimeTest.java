@@ -20,9 +20,10 @@ import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcCaller;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.MetadataProto;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionRequest;
@@ -84,8 +85,8 @@ final class LeaseTimeTest {
     private final class Knowing implements RpcCaller {
         @Override
         public CompletableFuture<RpcReply> call(
-                RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
-            if (method == RpcMethod.RENEW) {
+                Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+            if (method == Rpcs.RENEW) {
                 return Replies.of(RenewReply.getDefaultInstance());
             }
             byte[] id = ((OpenSessionRequest) body).getMountId().toByteArray();

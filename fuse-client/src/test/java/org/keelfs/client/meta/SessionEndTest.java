@@ -18,8 +18,8 @@ import org.junit.jupiter.api.Timeout;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.buffer.PayloadBuffer;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcCaller;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.Rpcs;
@@ -60,8 +60,8 @@ final class SessionEndTest {
     private final class EvictingServer implements RpcCaller {
         @Override
         public CompletableFuture<RpcReply> call(
-                RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
-            if (method == RpcMethod.OPEN_SESSION) {
+                Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+            if (method == Rpcs.OPEN_SESSION) {
                 return Replies.of(Replies.opened(opened.incrementAndGet()).build());
             }
             if (outage.getAndSet(false)) {

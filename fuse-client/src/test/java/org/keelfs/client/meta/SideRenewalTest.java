@@ -9,8 +9,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.keelfs.base.Clock;
 import org.keelfs.rpc.RpcCaller;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.MetadataProto.NewestKeys;
 import org.keelfs.wire.proto.MetadataProto.RenewReply;
 import org.keelfs.wire.proto.MetadataProto.RenewRequest;
@@ -27,7 +27,7 @@ class SideRenewalTest {
         var opened = Replies.opened(1).setLeaseTermMs(TERM_MS).setRenewMs(100).build();
         RpcCaller busy =
                 (method, _, _, _) ->
-                        method == RpcMethod.OPEN_SESSION
+                        method == Rpcs.OPEN_SESSION
                                 ? Replies.of(opened)
                                 : new CompletableFuture<>();
         var renewed =
@@ -61,7 +61,7 @@ class SideRenewalTest {
         var opened = Replies.opened(1).setLeaseTermMs(TERM_MS).setRenewMs(100).build();
         RpcCaller busy =
                 (method, _, _, _) ->
-                        method == RpcMethod.OPEN_SESSION
+                        method == Rpcs.OPEN_SESSION
                                 ? Replies.of(opened)
                                 : new CompletableFuture<>();
         RpcCaller side =

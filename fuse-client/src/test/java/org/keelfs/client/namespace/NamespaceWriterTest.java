@@ -52,8 +52,9 @@ import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.SetAttributesCommand;
 import org.keelfs.namespace.WriteBackCommand;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcReply;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.CommandCodec;
 import org.keelfs.wire.proto.MetadataProto.LeaseMode;
 
@@ -86,8 +87,8 @@ class NamespaceWriterTest {
     }
 
     private CompletableFuture<RpcReply> call(
-            RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
-        CompletableFuture<?> until = method == RpcMethod.SUBMIT ? delay.getAndSet(null) : null;
+            Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+        CompletableFuture<?> until = method == Rpcs.SUBMIT ? delay.getAndSet(null) : null;
         return until == null
                 ? server.call(method, body, payload, timeoutMs)
                 : until.thenCompose(_ -> server.call(method, body, payload, timeoutMs));

@@ -18,9 +18,9 @@ import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.Origin;
 import org.keelfs.namespace.RootDirectory;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.schema.EntryRow;
@@ -99,13 +99,13 @@ public final class OneMountServer implements RpcCaller {
 
     @Override
     public synchronized CompletableFuture<RpcReply> call(
-            RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+            Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
         try {
             MessageLite reply =
-                    switch (method) {
-                        case OPEN_SESSION -> open();
-                        case SUBMIT -> submit((SubmitRequest) body);
-                        case GET_INODE -> getInode((GetInodeRequest) body);
+                    switch (method.name()) {
+                        case "OPEN_SESSION" -> open();
+                        case "SUBMIT" -> submit((SubmitRequest) body);
+                        case "GET_INODE" -> getInode((GetInodeRequest) body);
                         default -> throw new RpcException(RpcStatus.REFUSED, method.name());
                     };
             return Replies.of(reply);

@@ -20,8 +20,8 @@ import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.StampRun;
 import org.keelfs.register.ValueRun;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcClient;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.wire.FrameCodec;
 import org.keelfs.wire.GarbledFrameException;
@@ -40,7 +40,7 @@ class FrameSizesTest {
     private final class ScatteredNode implements RpcClient {
         @Override
         public CompletableFuture<RpcReply> call(
-                RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+                Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
             assertFits(body);
             var answers = new ArrayList<SectorAnswer>();
             try {

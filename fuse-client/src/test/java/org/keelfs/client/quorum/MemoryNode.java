@@ -24,9 +24,9 @@ import org.keelfs.register.ReplicaEffects;
 import org.keelfs.register.ReplicaRecord;
 import org.keelfs.register.ReplicaRegister;
 import org.keelfs.register.ValueRun;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.GarbledFrameException;
@@ -119,7 +119,7 @@ public final class MemoryNode implements RpcClient {
 
     @Override
     public CompletableFuture<RpcReply> call(
-            RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+            Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
         asked.incrementAndGet();
         var joined = join(payload);
         payload.forEach(PayloadBuffer::release);

@@ -17,9 +17,9 @@ import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
 import org.keelfs.model.Timestamp;
 import org.keelfs.register.RegisterRequest;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.SectorAnswer;
@@ -36,7 +36,7 @@ class SilentNodeTest {
     private final class SilentNode implements RpcClient {
         @Override
         public CompletableFuture<RpcReply> call(
-                RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+                Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
             payload.forEach(PayloadBuffer::release);
             var call = new CompletableFuture<RpcReply>();
             calls.add(call);

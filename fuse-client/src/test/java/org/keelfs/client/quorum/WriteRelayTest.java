@@ -35,9 +35,9 @@ import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
 import org.keelfs.model.Timestamp;
 import org.keelfs.register.ValueRun;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.PushTags;
@@ -99,7 +99,7 @@ final class WriteRelayTest {
 
         @Override
         public CompletableFuture<RpcReply> call(
-                RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+                Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
             payload.forEach(piece -> sentBytes.addAndGet(piece.length()));
             if (body instanceof PushRequest push) {
                 ByteString bytes = ByteString.copyFrom(payload.getFirst().bytes());

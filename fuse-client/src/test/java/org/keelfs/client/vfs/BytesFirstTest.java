@@ -27,7 +27,7 @@ import org.keelfs.model.Name;
 import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.RenameCommand;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.wire.AttributesCodec;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeaseReply;
@@ -58,7 +58,7 @@ class BytesFirstTest {
     private boolean dirty;
 
     private CompletableFuture<RpcReply> call(
-            RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+            Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
         if (body instanceof AcquireLeaseRequest) {
             return Replies.of(
                     AcquireLeaseReply.newBuilder()

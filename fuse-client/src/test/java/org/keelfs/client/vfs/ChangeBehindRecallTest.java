@@ -24,8 +24,9 @@ import org.keelfs.model.Name;
 import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.SetAttributesCommand;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcReply;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.CommandCodec;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeaseReply;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeaseRequest;
@@ -49,7 +50,7 @@ final class ChangeBehindRecallTest {
     @AutoClose private final OneMount mount = new OneMount(this::call, OneMount.noBytes());
 
     private CompletableFuture<RpcReply> call(
-            RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+            Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
         if (body instanceof AcquireLeaseRequest request) {
             return Replies.of(
                     AcquireLeaseReply.newBuilder()
@@ -61,7 +62,7 @@ final class ChangeBehindRecallTest {
                             .setInode(server.lookup(InodeId.ROOT, NAME).getInode())
                             .build());
         }
-        if (method == RpcMethod.RETURN_LEASE) {
+        if (method == Rpcs.RETURN_LEASE) {
             returned.complete(true);
             return Replies.of(ReturnLeaseReply.getDefaultInstance());
         }

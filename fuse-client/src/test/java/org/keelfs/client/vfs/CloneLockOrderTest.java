@@ -28,7 +28,7 @@ import org.keelfs.client.namespace.OneMountServer;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.wire.AttributesCodec;
 import org.keelfs.wire.proto.MetadataProto;
@@ -124,11 +124,12 @@ final class CloneLockOrderTest {
     }
 
     private CompletableFuture<RpcReply> call(
-            RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
-        return switch (method) {
-            case SUBMIT -> delivery.thenCompose(_ -> server.call(method, body, payload, timeoutMs));
-            case RETURN_LEASE -> Replies.of(ReturnLeaseReply.getDefaultInstance());
-            case ACQUIRE_LEASE -> grant(new InodeId(((AcquireLeaseRequest) body).getInode()));
+            Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+        return switch (method.name()) {
+            case "SUBMIT" ->
+                    delivery.thenCompose(_ -> server.call(method, body, payload, timeoutMs));
+            case "RETURN_LEASE" -> Replies.of(ReturnLeaseReply.getDefaultInstance());
+            case "ACQUIRE_LEASE" -> grant(new InodeId(((AcquireLeaseRequest) body).getInode()));
             default -> server.call(method, body, payload, timeoutMs);
         };
     }

@@ -13,7 +13,7 @@ import org.keelfs.client.namespace.OneMountServer;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.rpc.RpcCaller;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.MetadataProto.StatfsReply;
 
 /** fallocate(2) compares its length with the free space that the metadata server reports. */
@@ -25,7 +25,7 @@ class FallocateTest {
         var server = new OneMountServer();
         RpcCaller peer =
                 (method, body, payload, timeoutMs) ->
-                        method == RpcMethod.STATFS
+                        method == Rpcs.STATFS
                                 ? Replies.of(space.build())
                                 : server.call(method, body, payload, timeoutMs);
         try (var mount = new OneMount(peer, OneMount.noBytes())) {

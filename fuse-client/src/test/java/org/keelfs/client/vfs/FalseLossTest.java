@@ -25,7 +25,7 @@ import org.keelfs.lease.LeaseVerdict;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesReply;
 import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesRequest;
@@ -52,9 +52,9 @@ class FalseLossTest {
 
     /** Each renewal reports a suspension, after which all leases are lost. */
     private CompletableFuture<RpcReply> call(
-            RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
-        return switch (method) {
-            case RENEW -> {
+            Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+        return switch (method.name()) {
+            case "RENEW" -> {
                 // This renewal is the last step of a resumption.
                 if (((RenewRequest) body).getReclaimedIncarnation() == 2) {
                     resumed.complete(true);
@@ -62,8 +62,8 @@ class FalseLossTest {
                 yield Replies.of(
                         RenewReply.newBuilder().setServerIncarnation(2).setSuspended(true).build());
             }
-            case BEGIN_RESUME, RESUME -> Replies.of(ResumeReply.getDefaultInstance());
-            case RECLAIM_LEASES -> {
+            case "BEGIN_RESUME", "RESUME" -> Replies.of(ResumeReply.getDefaultInstance());
+            case "RECLAIM_LEASES" -> {
                 int count = ((ReclaimLeasesRequest) body).getLeasesCount();
                 yield Replies.of(
                         ReclaimLeasesReply.newBuilder()

@@ -33,10 +33,11 @@ import org.keelfs.model.Name;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.PinCommand;
 import org.keelfs.namespace.UnlinkCommand;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcCaller;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.AttributesCodec;
 import org.keelfs.wire.proto.MetadataProto;
 import org.keelfs.wire.proto.MetadataProto.LeaseGrant;
@@ -70,21 +71,21 @@ class InterruptedChangeTest {
 
         @Override
         public CompletableFuture<RpcReply> call(
-                RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
-            if (method == RpcMethod.LOOKUP) {
+                Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+            if (method == Rpcs.LOOKUP) {
                 return Replies.of(found);
             }
-            if (method == RpcMethod.RETURN_LEASE) {
+            if (method == Rpcs.RETURN_LEASE) {
                 return Replies.of(ReturnLeaseReply.getDefaultInstance());
             }
-            if (method == RpcMethod.SUBMIT && isBusy) {
+            if (method == Rpcs.SUBMIT && isBusy) {
                 return Replies.failed(RpcStatus.BUSY);
             }
-            if (method == RpcMethod.SUBMIT && fails) {
+            if (method == Rpcs.SUBMIT && fails) {
                 hasFailed = true;
                 return Replies.failed(RpcStatus.FAILED);
             }
-            if (method == RpcMethod.SUBMIT && pauses) {
+            if (method == Rpcs.SUBMIT && pauses) {
                 var answer = new CompletableFuture<RpcReply>();
                 late =
                         () ->

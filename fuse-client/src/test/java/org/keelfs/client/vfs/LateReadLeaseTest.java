@@ -20,8 +20,8 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.IssuedCommand;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcCaller;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.wire.CommandCodec;
 import org.keelfs.wire.proto.MetadataProto;
@@ -46,7 +46,7 @@ class LateReadLeaseTest {
     private final class Granting implements RpcCaller {
         @Override
         public CompletableFuture<RpcReply> call(
-                RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+                Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
             if (!(body instanceof AcquireLeaseRequest request)) {
                 return server.call(method, body, payload, timeoutMs);
             }

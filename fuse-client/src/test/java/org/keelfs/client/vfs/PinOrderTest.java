@@ -28,8 +28,9 @@ import org.keelfs.model.Name;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.PinCommand;
 import org.keelfs.namespace.UnlinkCommand;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcReply;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.CommandCodec;
 import org.keelfs.wire.proto.MetadataProto.LookupRequest;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseReply;
@@ -62,7 +63,7 @@ final class PinOrderTest {
     private final InodeId inode = made.entry().attributes().inode();
 
     private CompletableFuture<RpcReply> call(
-            RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+            Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
         if (body instanceof SubmitRequest submit
                 && CommandCodec.decode(submit.getCommands(0)).command() instanceof PinCommand pin
                 && overtakers.remove(pin) instanceof Runnable overtaker) {
@@ -72,7 +73,7 @@ final class PinOrderTest {
             return Replies.of(
                     server.lookup(InodeId.ROOT, Name.of(lookup.getName().toStringUtf8())).build());
         }
-        return method == RpcMethod.RETURN_LEASE
+        return method == Rpcs.RETURN_LEASE
                 ? Replies.of(ReturnLeaseReply.getDefaultInstance())
                 : server.call(method, body, payload, timeoutMs);
     }

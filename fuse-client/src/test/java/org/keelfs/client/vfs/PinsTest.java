@@ -13,8 +13,9 @@ import org.keelfs.client.inode.InodeAccess;
 import org.keelfs.client.inode.Pins;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.client.namespace.OneMountServer;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcCaller;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 
 @Timeout(60)
 class PinsTest {
@@ -22,7 +23,7 @@ class PinsTest {
     @Test
     void noBatchIsSentWithoutAFileToUnpin() {
         var server = new OneMountServer();
-        List<RpcMethod> calls = new CopyOnWriteArrayList<>();
+        List<Rpc<?, ?>> calls = new CopyOnWriteArrayList<>();
         RpcCaller recording =
                 (method, body, payload, timeoutMs) -> {
                     calls.add(method);
@@ -43,6 +44,6 @@ class PinsTest {
             new Pins(mount.leases, writer, cache, OneMount.noBytes(), states, access)
                     .unpin(List.of());
         }
-        assertFalse(calls.contains(RpcMethod.SUBMIT));
+        assertFalse(calls.contains(Rpcs.SUBMIT));
     }
 }

@@ -25,9 +25,10 @@ import org.keelfs.model.Name;
 import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.SetAttributesCommand;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcCaller;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.CommandCodec;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeaseReply;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeaseRequest;
@@ -54,7 +55,7 @@ class ReadBesideTruncationTest {
 
         @Override
         public CompletableFuture<RpcReply> call(
-                RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+                Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
             if (body instanceof AcquireLeaseRequest request) {
                 var grant =
                         LeaseGrant.newBuilder()
@@ -68,7 +69,7 @@ class ReadBesideTruncationTest {
                                 .build());
             }
             var reply = server.call(method, body, payload, timeoutMs);
-            if (method == RpcMethod.SUBMIT) {
+            if (method == Rpcs.SUBMIT) {
                 beforeAnswer.getAndSet(NOTHING).run();
             }
             return reply;

@@ -33,9 +33,10 @@ import org.keelfs.model.Name;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.PinCommand;
 import org.keelfs.namespace.UnlinkCommand;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcCaller;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.CommandCodec;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseReply;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
@@ -62,8 +63,8 @@ class RemovedByOthersTest {
 
         @Override
         public CompletableFuture<RpcReply> call(
-                RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
-            if (method == RpcMethod.RETURN_LEASE) {
+                Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+            if (method == Rpcs.RETURN_LEASE) {
                 if (recalls) {
                     unlink();
                 }
@@ -74,7 +75,7 @@ class RemovedByOthersTest {
 
         @Override
         public CompletableFuture<RpcReply> call(
-                RpcMethod method, MessageLite body, long timeoutMs, Consumer<RpcReply> onReply) {
+                Rpc<?, ?> method, MessageLite body, long timeoutMs, Consumer<RpcReply> onReply) {
             var answer = RpcCaller.super.call(method, body, timeoutMs, onReply);
             if (recalls
                     && body instanceof SubmitRequest submit
@@ -93,7 +94,7 @@ class RemovedByOthersTest {
             var command = CommandCodec.encode(new IssuedCommand(Caller.ROOT, 5, unlink));
             var request =
                     SubmitRequest.newBuilder().setSession(mount.session.id()).addCommands(command);
-            server.call(RpcMethod.SUBMIT, request.build(), List.of(), TIMEOUT_MS).join().release();
+            server.call(Rpcs.SUBMIT, request.build(), List.of(), TIMEOUT_MS).join().release();
         }
     }
 

@@ -27,8 +27,8 @@ import org.keelfs.namespace.LinkCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.RenameCommand;
 import org.keelfs.namespace.UnlinkCommand;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcCaller;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.wire.CommandCodec;
 import org.keelfs.wire.proto.MetadataProto.LookupRequest;
@@ -58,7 +58,7 @@ class ReplacedMeanwhileTest {
     private final class Changing implements RpcCaller {
         @Override
         public CompletableFuture<RpcReply> call(
-                RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+                Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
             if (!(body instanceof LookupRequest lookup)) {
                 return server.call(method, body, payload, timeoutMs);
             }

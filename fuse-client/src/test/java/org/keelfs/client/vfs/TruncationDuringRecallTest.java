@@ -23,8 +23,9 @@ import org.keelfs.client.meta.Replies;
 import org.keelfs.client.namespace.OneMountServer;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcReply;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseReply;
 
 /**
@@ -54,8 +55,8 @@ final class TruncationDuringRecallTest {
     }
 
     private CompletableFuture<RpcReply> call(
-            RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
-        return method == RpcMethod.RETURN_LEASE
+            Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+        return method == Rpcs.RETURN_LEASE
                 ? Replies.of(ReturnLeaseReply.getDefaultInstance())
                 : server.call(method, body, payload, timeoutMs);
     }

@@ -25,10 +25,10 @@ import org.keelfs.model.Timestamp;
 import org.keelfs.rpc.RpcAuthority;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcConfig;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcTransport;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.MetadataProto.SealedRequest;
@@ -148,7 +148,7 @@ public final class BytesAlone {
                 }
             }
             for (RpcClient node : nodes) {
-                calls.add(node.call(RpcMethod.SECTORS, body(i), List.of(run.retain()), TIMEOUT_MS));
+                calls.add(node.call(Rpcs.SECTORS, body(i), List.of(run.retain()), TIMEOUT_MS));
             }
             run.release();
             // A majority is enough: the last node may be one run behind.
@@ -166,7 +166,9 @@ public final class BytesAlone {
         long startNs = System.nanoTime();
         for (int i = 0; i < runs; i++) {
             for (int next = i + calls.size(); next < Math.min(runs, i + IN_FLIGHT); next++) {
-                calls.add(nodes.get(next % NODES).call(RpcMethod.SECTORS, body(next), TIMEOUT_MS));
+                calls.add(
+                        nodes.get(next % NODES)
+                                .call(Rpcs.SECTORS, body(next), List.of(), TIMEOUT_MS));
             }
             RpcReply reply = calls.remove().join();
             ByteBuffer stored = reply.payload().bytes();

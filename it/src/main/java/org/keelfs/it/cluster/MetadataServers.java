@@ -21,11 +21,12 @@ import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.session.AdminConfig;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.config.TlsFiles;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcConfig;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcTransport;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
 import org.keelfs.wire.proto.MetadataProto.FindLeaderRequest;
@@ -202,19 +203,18 @@ public final class MetadataServers {
     private Optional<FindLeaderReply> view(String name) {
         return ask(
                 name,
-                RpcMethod.FIND_LEADER,
+                Rpcs.FIND_LEADER,
                 FindLeaderRequest.getDefaultInstance(),
                 FindLeaderReply.parser());
     }
 
     private Optional<StatusReply> status(String name) {
-        return ask(
-                name, RpcMethod.STATUS, StatusRequest.getDefaultInstance(), StatusReply.parser());
+        return ask(name, Rpcs.STATUS, StatusRequest.getDefaultInstance(), StatusReply.parser());
     }
 
     /** Returns nothing if the call fails. */
     private <M extends MessageLite> Optional<M> ask(
-            String name, RpcMethod method, MessageLite request, Parser<M> parser) {
+            String name, Rpc<?, ?> method, MessageLite request, Parser<M> parser) {
         String host = ConfigFiles.setting(cluster.config(name), "host");
         int port = Integer.parseInt(ConfigFiles.setting(cluster.config(name), "port"));
         // A connection that fails costs much more than this look, and writes a line to the log.
@@ -222,7 +222,7 @@ public final class MetadataServers {
             return Optional.empty();
         }
         try (RpcClient server = transport().connect(host, port, Role.METADATA, 1)) {
-            RpcReply reply = server.call(method, request, CALL_TIMEOUT_MS).join();
+            RpcReply reply = server.call(method, request, List.of(), CALL_TIMEOUT_MS).join();
             try {
                 return Optional.of(reply.decode(parser));
             } finally {

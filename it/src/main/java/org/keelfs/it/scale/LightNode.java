@@ -197,8 +197,8 @@ final class LightNode {
     }
 
     private void answer(RpcRequest rpc) {
-        switch (rpc.method()) {
-            case SECTORS ->
+        switch (rpc.method().name()) {
+            case "SECTORS" ->
                     rpc.reply(
                             RegisterCodec.encodeReplies(
                                             rpc
@@ -211,8 +211,8 @@ final class LightNode {
                                                                             replyTo(op)))
                                                     .toList())
                                     .message());
-            case MOVE_CHUNK -> copy(rpc, rpc.decode(MoveChunkRequest.parser()));
-            case DROP_CHUNKS -> rpc.reply(DropChunksReply.getDefaultInstance());
+            case "MOVE_CHUNK" -> copy(rpc, rpc.decode(MoveChunkRequest.parser()));
+            case "DROP_CHUNKS" -> rpc.reply(DropChunksReply.getDefaultInstance());
             default -> rpc.fail(RpcStatus.REFUSED, "a light node has no disk");
         }
     }

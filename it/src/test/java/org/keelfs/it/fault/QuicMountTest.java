@@ -26,8 +26,8 @@ import org.keelfs.it.cluster.Shell;
 import org.keelfs.it.cluster.Tags;
 import org.keelfs.rpc.RpcAuthority;
 import org.keelfs.rpc.RpcConfig;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcTransport;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.rpc.TransportKind;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.Role;
@@ -148,7 +148,7 @@ final class QuicMountTest {
                             .getPort();
             for (String host : List.of(network.address(2), network.address(1), "127.0.0.1")) {
                 client.connect(host, port, Role.NODE, 1)
-                        .call(RpcMethod.SECTORS, body, SHELL.toMillis())
+                        .call(Rpcs.SECTORS, body, List.of(), SHELL.toMillis())
                         .get()
                         .release();
             }

@@ -39,15 +39,16 @@ import org.keelfs.metadata.RunningServer;
 import org.keelfs.model.Payload;
 import org.keelfs.node.RunningNode;
 import org.keelfs.node.StorageNodeConfig;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcAuthority;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.RpcTransport;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.MetadataProto;
@@ -86,19 +87,19 @@ final class ServerFuzzerTest {
     private static final long HONEST_MS = 60_000;
 
     /** These calls build the state that the others meet. */
-    private static final List<RpcMethod> FREQUENT =
+    private static final List<Rpc<?, ?>> FREQUENT =
             List.of(
-                    RpcMethod.SUBMIT,
-                    RpcMethod.SUBMIT,
-                    RpcMethod.SUBMIT,
-                    RpcMethod.ACQUIRE_LEASE,
-                    RpcMethod.LAYOUT,
-                    RpcMethod.LAYOUT,
-                    RpcMethod.LOCK,
-                    RpcMethod.LOCK,
-                    RpcMethod.SECTORS,
-                    RpcMethod.SECTORS,
-                    RpcMethod.SEALED);
+                    Rpcs.SUBMIT,
+                    Rpcs.SUBMIT,
+                    Rpcs.SUBMIT,
+                    Rpcs.ACQUIRE_LEASE,
+                    Rpcs.LAYOUT,
+                    Rpcs.LAYOUT,
+                    Rpcs.LOCK,
+                    Rpcs.LOCK,
+                    Rpcs.SECTORS,
+                    Rpcs.SECTORS,
+                    Rpcs.SEALED);
 
     @TempDir Path directory;
 
@@ -131,10 +132,7 @@ final class ServerFuzzerTest {
             start();
             var volume =
                     VolumeInfo.newBuilder().setName("main").setChunkBytes(1 << 20).setReplicas(1);
-            honest(
-                    Role.ADMIN,
-                    RpcMethod.VOLUME,
-                    VolumeRequest.newBuilder().setCreate(volume).build());
+            honest(Role.ADMIN, Rpcs.VOLUME, VolumeRequest.newBuilder().setCreate(volume).build());
             messages.fix("volume", "main");
             messages.fix("host", "127.0.0.1");
             for (int call = 0; call < CALLS && fatal.isEmpty(); call++) {
@@ -197,8 +195,7 @@ final class ServerFuzzerTest {
 
     private boolean isNodeUp() {
         var status =
-                (StatusReply)
-                        honest(Role.ADMIN, RpcMethod.STATUS, StatusRequest.getDefaultInstance());
+                (StatusReply) honest(Role.ADMIN, Rpcs.STATUS, StatusRequest.getDefaultInstance());
         return status.getNodesList().stream()
                 .anyMatch(node -> node.getName().equals("node1") && node.getAlive());
     }
@@ -212,7 +209,7 @@ final class ServerFuzzerTest {
 
     /** Returns recalled leases, so that few calls wait. */
     private void onCall(RpcRequest call) {
-        if (call.method() == RpcMethod.RECALL) {
+        if (call.method() == Rpcs.RECALL) {
             RecallRequest recalls = call.decode(RecallRequest.parser());
             for (Recall recall : recalls.getRecallsList()) {
                 var back =
@@ -220,15 +217,15 @@ final class ServerFuzzerTest {
                                 .setSession(recalls.getSession())
                                 .setInode(recall.getInode())
                                 .setGeneration(recall.getGeneration());
-                call.peer().tell(RpcMethod.RETURN_LEASE, back.build());
+                call.peer().tell(Rpcs.RETURN_LEASE, back.build());
             }
         }
         call.fail(RpcStatus.REFUSED, "a fuzzer");
     }
 
     /** The message for a call, by its name. So new calls are fuzzed without a change here. */
-    private static Message kind(RpcMethod method, String suffix) {
-        String name = method == RpcMethod.SECTORS ? "SectorBatch" : method.name().replace("_", "");
+    private static Message kind(Rpc<?, ?> method, String suffix) {
+        String name = method == Rpcs.SECTORS ? "SectorBatch" : method.name().replace("_", "");
         return Stream.of(MetadataProto.class, PeopleProto.class, NodeProto.class)
                 .flatMap(file -> Stream.of(file.getClasses()))
                 .filter(type -> type.getSimpleName().equalsIgnoreCase(name + suffix))
@@ -239,7 +236,7 @@ final class ServerFuzzerTest {
 
     private Message call(
             RpcClient to,
-            RpcMethod method,
+            Rpc<?, ?> method,
             Message request,
             List<PayloadBuffer> payload,
             long timeoutMs) {
@@ -253,14 +250,14 @@ final class ServerFuzzerTest {
         }
     }
 
-    private Message honest(Role role, RpcMethod method, Message request) {
+    private Message honest(Role role, Rpc<?, ?> method, Message request) {
         return call(callers.get(role), method, request, List.of(), HONEST_MS);
     }
 
     private void fuzz(int number, Role role) {
         while (sessions.size() < 2) {
             var open = OpenSessionRequest.newBuilder().setVolume("main").build();
-            var opened = (OpenSessionReply) honest(Role.CLIENT, RpcMethod.OPEN_SESSION, open);
+            var opened = (OpenSessionReply) honest(Role.CLIENT, Rpcs.OPEN_SESSION, open);
             sessions.add(opened.getSession());
             messages.fix("server_incarnation", opened.getServerIncarnation());
         }
@@ -271,9 +268,9 @@ final class ServerFuzzerTest {
         messages.fix(
                 "store_identity", ByteString.copyFromUtf8("store number 00" + random.nextInt(3)));
         messages.fix("name", role == Role.NODE ? "fuzzer-" + role.ordinal() : 0);
-        RpcMethod method = method(role);
+        Rpc<?, ?> method = method(role);
         Message request =
-                method == RpcMethod.SECTORS
+                method == Rpcs.SECTORS
                         ? null
                         : messages.like(
                                 kind(random.nextInt(100) == 0 ? method(role) : method, "Request"));
@@ -307,12 +304,8 @@ final class ServerFuzzerTest {
     }
 
     /** An administrator may remove a node or revoke a name. The test needs its own ones. */
-    private static boolean endsARealProcess(RpcMethod method, Message request) {
-        return Set.of(
-                                RpcMethod.REMOVE_NODE,
-                                RpcMethod.CHANGE_NODE,
-                                RpcMethod.REVOKE,
-                                RpcMethod.CHANGE_PEOPLE)
+    private static boolean endsARealProcess(Rpc<?, ?> method, Message request) {
+        return Set.of(Rpcs.REMOVE_NODE, Rpcs.CHANGE_NODE, Rpcs.REVOKE, Rpcs.CHANGE_PEOPLE)
                         .contains(method)
                 && request.getAllFields().values().stream()
                         .anyMatch(value -> value.toString().matches("1|node1|metadata1|fuzzer-.*"));
@@ -323,21 +316,17 @@ final class ServerFuzzerTest {
         return field != null && request.getField(field).equals(session);
     }
 
-    private RpcMethod method(Role role) {
+    private Rpc<?, ?> method(Role role) {
         if (role == Role.CLIENT && random.nextInt(4) > 0) {
-            RpcMethod method = messages.pick(FREQUENT);
-            return method == RpcMethod.SECTORS && layouts.isEmpty() ? RpcMethod.LAYOUT : method;
+            Rpc<?, ?> method = messages.pick(FREQUENT);
+            return method == Rpcs.SECTORS && layouts.isEmpty() ? Rpcs.LAYOUT : method;
         }
         // The others end the state that was built, or take long.
-        Set<RpcMethod> rare =
-                Set.of(
-                        RpcMethod.OPEN_SESSION,
-                        RpcMethod.CLOSE_SESSION,
-                        RpcMethod.DIAGNOSE,
-                        RpcMethod.FSCK);
+        Set<Rpc<?, ?>> rare =
+                Set.of(Rpcs.OPEN_SESSION, Rpcs.CLOSE_SESSION, Rpcs.DIAGNOSE, Rpcs.FSCK);
         boolean all = random.nextInt(5) == 0;
         return messages.pick(
-                Stream.of(RpcMethod.values())
+                Rpcs.all().stream()
                         .filter(method -> RpcAuthority.METADATA_SERVER.allows(role, method))
                         .filter(method -> all || !rare.contains(method))
                         .toList());
@@ -365,7 +354,7 @@ final class ServerFuzzerTest {
                 nodes.computeIfAbsent(
                         replica.getPort(),
                         at -> transports.get(Role.CLIENT).connect("127.0.0.1", at, Role.NODE, 1));
-        call(node, RpcMethod.SECTORS, batch.build(), payload, HONEST_MS);
+        call(node, Rpcs.SECTORS, batch.build(), payload, HONEST_MS);
     }
 
     private static void addSectors(List<PayloadBuffer> payload, int count) {

@@ -32,7 +32,7 @@ import org.keelfs.register.Digest;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.SectorHash;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.Fragment;
 import org.keelfs.schema.PackForm;
 import org.keelfs.wire.GarbledFrameException;
@@ -99,7 +99,7 @@ final class ChangedPackerTest {
     private static PackGrant begin(RawSession by, long inode, PackFormValue form) {
         Layout frozen = by.layout(inode, false, want -> want.setFreeze(true));
         return by.ask(
-                RpcMethod.BEGIN_PACK,
+                Rpcs.BEGIN_PACK,
                 BeginPackRequest.newBuilder()
                         .setSession(by.id())
                         .setInode(inode)
@@ -112,7 +112,7 @@ final class ChangedPackerTest {
 
     private static int commit(RawSession by, long inode, PackGrant grant) {
         return by.ask(
-                        RpcMethod.COMMIT_PACK,
+                        Rpcs.COMMIT_PACK,
                         CommitPackRequest.newBuilder()
                                 .setSession(by.id())
                                 .setInode(inode)
@@ -126,7 +126,7 @@ final class ChangedPackerTest {
 
     private static PackGrant open(RawSession by, long inode, PackGrant grant) {
         return by.ask(
-                RpcMethod.OPEN_PACK,
+                Rpcs.OPEN_PACK,
                 OpenPackRequest.newBuilder()
                         .setSession(by.id())
                         .setInode(inode)

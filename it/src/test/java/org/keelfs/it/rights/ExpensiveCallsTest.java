@@ -44,7 +44,8 @@ import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.SectorHash;
 import org.keelfs.register.ValueRun;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpc;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.LockCodec;
 import org.keelfs.wire.SectorAnswer;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeaseRequest;
@@ -162,7 +163,7 @@ final class ExpensiveCallsTest {
     private static int submit(
             RawSession session, int count, IntFunction<Command.Builder> commands) {
         return session.ask(
-                        RpcMethod.SUBMIT,
+                        Rpcs.SUBMIT,
                         session.batch(IntStream.range(0, count).mapToObj(commands).toList()),
                         SubmitReply.parser())
                 .getResults(count - 1)
@@ -178,7 +179,7 @@ final class ExpensiveCallsTest {
         return nextInode - 1;
     }
 
-    private void flood(RpcMethod method, int count, IntFunction<MessageLite> requests) {
+    private void flood(Rpc<?, ?> method, int count, IntFunction<MessageLite> requests) {
         for (int i = 0; i < count; i++) {
             var _ = attacker.start(method, requests.apply(i));
         }
@@ -196,7 +197,7 @@ final class ExpensiveCallsTest {
                                         .setNewParent(chain(5))
                                         .setNewName(text("x")));
         assertEquals(Errno.ELOOP.number(), submit(attacker, 100, _ -> rename));
-        flood(RpcMethod.SUBMIT, 100, _ -> attacker.batch(Collections.nCopies(BATCH, rename)));
+        flood(Rpcs.SUBMIT, 100, _ -> attacker.batch(Collections.nCopies(BATCH, rename)));
         assertOnlyItWaitsFor(SERVER_TIME);
     }
 
@@ -204,7 +205,7 @@ final class ExpensiveCallsTest {
     void layoutsInADeepTree() {
         var want = LayoutWant.newBuilder().setInode(make(chain(20), "f", FILE)).build();
         flood(
-                RpcMethod.LAYOUT,
+                Rpcs.LAYOUT,
                 1_000,
                 _ ->
                         LayoutRequest.newBuilder()
@@ -220,7 +221,7 @@ final class ExpensiveCallsTest {
             assertEquals(0, submit(attacker, BATCH, _ -> create(home, nextInode, FILE)));
         }
         flood(
-                RpcMethod.READ_DIRECTORY,
+                Rpcs.READ_DIRECTORY,
                 1_000,
                 _ ->
                         ReadDirectoryRequest.newBuilder()
@@ -244,7 +245,7 @@ final class ExpensiveCallsTest {
                                 i % 9_000,
                                 0);
         flood(
-                RpcMethod.LOCK,
+                Rpcs.LOCK,
                 1_000,
                 i -> {
                     var request =
@@ -266,12 +267,11 @@ final class ExpensiveCallsTest {
     @Test
     void answersThatAreNeverAcknowledged() {
         var last = attacker.batch(List.of(pin(home))).toBuilder().setFirstSequence(1 << 20);
-        attacker.start(RpcMethod.SUBMIT, last.build()).join();
+        attacker.start(Rpcs.SUBMIT, last.build()).join();
         assertThrows(
                 CompletionException.class,
-                attacker.start(RpcMethod.SUBMIT, last.setFirstSequence((1 << 20) + 1).build())
-                        ::join);
-        attacker.start(RpcMethod.SUBMIT, last.setAcknowledgedSequence(1).build()).join();
+                attacker.start(Rpcs.SUBMIT, last.setFirstSequence((1 << 20) + 1).build())::join);
+        attacker.start(Rpcs.SUBMIT, last.setAcknowledgedSequence(1).build()).join();
         assertOnlyItWaitsFor("unacknowledged answers");
     }
 
@@ -303,7 +303,7 @@ final class ExpensiveCallsTest {
                     for (int i = 0; i < 3_000; i++) {
                         nextInode =
                                 attacker.ask(
-                                                RpcMethod.SUBMIT,
+                                                Rpcs.SUBMIT,
                                                 attacker.batch(List.of(create(home, i, FILE))),
                                                 SubmitReply.parser())
                                         .getInodePool()
@@ -416,7 +416,7 @@ final class ExpensiveCallsTest {
     void aLeaseThatIsNeverReturned() {
         attacker.keepsLeases = true;
         attacker.start(
-                        RpcMethod.ACQUIRE_LEASE,
+                        Rpcs.ACQUIRE_LEASE,
                         AcquireLeaseRequest.newBuilder()
                                 .setSession(attacker.id())
                                 .setInode(home)

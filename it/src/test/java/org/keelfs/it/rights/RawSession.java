@@ -21,12 +21,13 @@ import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.config.TlsFiles;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.register.RegisterRequest;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcConfig;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcTransport;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.GarbledFrameException;
 import org.keelfs.wire.RegisterCodec;
@@ -86,7 +87,7 @@ final class RawSession implements AutoCloseable {
         server = transport.connect("127.0.0.1", port, Role.METADATA, 1, this::onRecall);
         opened =
                 ask(
-                        RpcMethod.OPEN_SESSION,
+                        Rpcs.OPEN_SESSION,
                         OpenSessionRequest.newBuilder().setVolume("main").build(),
                         OpenSessionReply.parser());
         assertEquals("", opened.getMessage());
@@ -96,7 +97,7 @@ final class RawSession implements AutoCloseable {
                         () -> {
                             var _ =
                                     start(
-                                            RpcMethod.RENEW,
+                                            Rpcs.RENEW,
                                             renew.setProgress(renew.getProgress() + 1).build());
                         },
                         1,
@@ -115,7 +116,7 @@ final class RawSession implements AutoCloseable {
             }
             call.peer()
                     .tell(
-                            RpcMethod.RETURN_LEASE,
+                            Rpcs.RETURN_LEASE,
                             ReturnLeaseRequest.newBuilder()
                                     .setSession(id())
                                     .setInode(recall.getInode())
@@ -126,8 +127,8 @@ final class RawSession implements AutoCloseable {
         call.reply(RecallReply.getDefaultInstance());
     }
 
-    <M extends MessageLite> M ask(RpcMethod method, MessageLite request, Parser<M> parser) {
-        RpcReply reply = server.call(method, request, TIMEOUT_MS).join();
+    <M extends MessageLite> M ask(Rpc<?, ?> method, MessageLite request, Parser<M> parser) {
+        RpcReply reply = server.call(method, request, List.of(), TIMEOUT_MS).join();
         try {
             return reply.decode(parser);
         } finally {
@@ -136,8 +137,8 @@ final class RawSession implements AutoCloseable {
     }
 
     /** Makes a call, and does not wait. */
-    CompletableFuture<Void> start(RpcMethod method, MessageLite request) {
-        return server.call(method, request, TIMEOUT_MS).thenAccept(RpcReply::release);
+    CompletableFuture<Void> start(Rpc<?, ?> method, MessageLite request) {
+        return server.call(method, request, List.of(), TIMEOUT_MS).thenAccept(RpcReply::release);
     }
 
     OpenSessionReply opened() {
@@ -161,7 +162,7 @@ final class RawSession implements AutoCloseable {
     }
 
     CommandResult submit(MetadataProto.Command.Builder command) {
-        return ask(RpcMethod.SUBMIT, batch(List.of(command)), SubmitReply.parser()).getResults(0);
+        return ask(Rpcs.SUBMIT, batch(List.of(command)), SubmitReply.parser()).getResults(0);
     }
 
     /** Sends frames with many copies of a request to all replicas, and waits for no answer. */
@@ -177,7 +178,7 @@ final class RawSession implements AutoCloseable {
                                     operations, new RegisterCodec.Operation(0, request)));
             for (int i = 0; i < frames; i++) {
                 var _ =
-                        node.call(RpcMethod.SECTORS, frame.message(), TIMEOUT_MS)
+                        node.call(Rpcs.SECTORS, frame.message(), List.of(), TIMEOUT_MS)
                                 .thenAccept(RpcReply::release);
             }
         }
@@ -200,8 +201,7 @@ final class RawSession implements AutoCloseable {
                                         ? MetadataProto.LeaseMode.WRITE
                                         : MetadataProto.LeaseMode.READ);
         assertEquals(
-                0,
-                ask(RpcMethod.ACQUIRE_LEASE, lease.build(), AcquireLeaseReply.parser()).getErrno());
+                0, ask(Rpcs.ACQUIRE_LEASE, lease.build(), AcquireLeaseReply.parser()).getErrno());
         var request =
                 LayoutRequest.newBuilder()
                         .setSession(id())
@@ -213,9 +213,7 @@ final class RawSession implements AutoCloseable {
                         .pollDelay(Duration.ZERO)
                         .atMost(Duration.ofMillis(TIMEOUT_MS))
                         .until(
-                                () ->
-                                        ask(RpcMethod.LAYOUT, request, LayoutReply.parser())
-                                                .getLayouts(0),
+                                () -> ask(Rpcs.LAYOUT, request, LayoutReply.parser()).getLayouts(0),
                                 answer -> answer.getErrno() != Errno.EAGAIN.number());
         assertEquals(0, layout.getErrno());
         return layout;
@@ -236,7 +234,7 @@ final class RawSession implements AutoCloseable {
                     transport.connectToNode(
                             replica.getName(), replica.getHost(), replica.getPort(), 1)) {
                 RpcReply reply =
-                        node.call(RpcMethod.SECTORS, frame.message(), frame.payload(), TIMEOUT_MS)
+                        node.call(Rpcs.SECTORS, frame.message(), frame.payload(), TIMEOUT_MS)
                                 .join();
                 try {
                     answers.addAll(
@@ -255,7 +253,7 @@ final class RawSession implements AutoCloseable {
         renewals.close();
         var _ =
                 ask(
-                        RpcMethod.CLOSE_SESSION,
+                        Rpcs.CLOSE_SESSION,
                         CloseSessionRequest.newBuilder().setSession(id()).build(),
                         CloseSessionReply.parser());
     }

@@ -17,7 +17,6 @@ import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
-import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.RightsCodec;
 import org.keelfs.wire.proto.AuditProto.AuditEvent;
 import org.keelfs.wire.proto.AuditProto.AuditReadRequest;
@@ -68,7 +67,7 @@ public final class AuditedCalls {
     public RpcHandler around(RpcHandler service) {
         return rpc ->
                 service.onRequest(
-                        Rpcs.of(rpc.method()).has(Rpc.Trait.ROUTINE) || rpc instanceof WatchedCall
+                        rpc.method().has(Rpc.Trait.ROUTINE) || rpc instanceof WatchedCall
                                 ? rpc
                                 : new WatchedCall(rpc));
     }

@@ -10,7 +10,7 @@ import java.util.StringJoiner;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.keelfs.base.Errno;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpc;
 
 /**
  * Describes any call in words, from the fields of its messages. Secrets are never shown: they are
@@ -28,7 +28,7 @@ final class CallTexts {
     }
 
     /** The method, and the alternative that the request has chosen: "volume-create". */
-    static String action(RpcMethod method, Message request) {
+    static String action(Rpc<?, ?> method, Message request) {
         for (OneofDescriptor oneof : request.getDescriptorForType().getRealOneofs()) {
             if (request.hasOneof(oneof)) {
                 return word(method + "_" + request.getOneofFieldDescriptor(oneof).getName());

@@ -35,8 +35,6 @@ import org.keelfs.register.Digest;
 import org.keelfs.register.Hint;
 import org.keelfs.replica.ReplicaClient;
 import org.keelfs.rpc.RpcClient;
-import org.keelfs.rpc.RpcMethod;
-import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.ChunkRow;
 import org.keelfs.security.capability.CapabilityRights;
@@ -639,9 +637,7 @@ final class MoveDriver {
         RpcClient client = links.to(out);
         if (waiting != null && client != null) {
             var order = DropChunksRequest.newBuilder().addAllDrops(waiting).build();
-            var _ =
-                    client.call(RpcMethod.DROP_CHUNKS, order, CHANGE_TIMEOUT_MS)
-                            .thenAccept(RpcReply::release);
+            var _ = client.call(Rpcs.DROP_CHUNKS, order, CHANGE_TIMEOUT_MS);
         }
     }
 

@@ -1,5 +1,6 @@
 package org.keelfs.metadata.lock;
 
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.lease.LeaseMode;
@@ -13,11 +14,11 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Leasable;
 import org.keelfs.model.SessionId;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.LockCodec;
 import org.keelfs.wire.proto.MetadataProto.LockNoticeRequest;
 import org.keelfs.wire.proto.MetadataProto.LockReply;
@@ -139,8 +140,9 @@ public final class LockDriver implements LockEffects {
         }
         var _ =
                 peer.call(
-                                RpcMethod.LOCK_NOTICE,
+                                Rpcs.LOCK_NOTICE,
                                 notice.setSession(to.value()).build(),
+                                List.of(),
                                 NOTICE_TIMEOUT_MS)
                         .whenComplete((reply, failure) -> onSent(to, reply, failure));
     }

@@ -9,7 +9,7 @@ import java.util.Map;
 import java.util.concurrent.CompletionException;
 import org.keelfs.audit.AuditLine;
 import org.keelfs.port.HttpCall;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.AuditProto.AuditReadReply;
 import org.keelfs.wire.proto.AuditProto.AuditReadRequest;
 
@@ -24,7 +24,7 @@ record AuditPage(OwnCalls calls, ObjectMapper json) {
             AuditReadReply reply;
             int count = 0;
             do {
-                reply = calls.call(RpcMethod.AUDIT_READ, request.build(), AuditReadReply.class);
+                reply = calls.call(Rpcs.AUDIT_READ, request.build());
                 request.setCursor(reply.getCursor());
             } while (reply.getEventsCount() == 0 && !reply.getEnd() && ++count < CALLS_MAX);
             List<AuditLine> lines = reply.getEventsList().stream().map(AuditLine::of).toList();

@@ -21,10 +21,9 @@ import org.keelfs.port.OpenPort;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.PackReport;
 import org.keelfs.report.QuotaReport;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
-import org.keelfs.wire.proto.MetadataProto.HealReply;
 import org.keelfs.wire.proto.MetadataProto.HealRequest;
 import org.keelfs.wire.proto.MetadataProto.NodeDuty;
 import org.keelfs.wire.proto.MetadataProto.NodeReply;
@@ -213,7 +212,7 @@ public final class Dashboard {
 
     private void usage(HttpCall call) throws IOException {
         Function<ListQuotasRequest, ListQuotasReply> server =
-                request -> calls.call(RpcMethod.LIST_QUOTAS, request, ListQuotasReply.class);
+                request -> calls.call(Rpcs.LIST_QUOTAS, request);
         List<QuotaReport> largest =
                 server
                         .apply(ListQuotasRequest.newBuilder().setLargest(true).build())
@@ -251,11 +250,7 @@ public final class Dashboard {
     }
 
     private List<ShownVolume> volumes() {
-        VolumeReply all =
-                calls.call(
-                        RpcMethod.VOLUME,
-                        VolumeRequest.newBuilder().setList(true).build(),
-                        VolumeReply.class);
+        VolumeReply all = calls.call(Rpcs.VOLUME, VolumeRequest.newBuilder().setList(true).build());
         return Stream.concat(
                         all.getVolumesList().stream().map(each -> ShownVolume.of(each, false)),
                         all.getRemovalsList().stream()
@@ -326,7 +321,7 @@ public final class Dashboard {
     }
 
     private String heal(HealRequest.Builder request) {
-        calls.call(RpcMethod.HEAL, request.build(), HealReply.class);
+        calls.call(Rpcs.HEAL, request.build());
         return "";
     }
 
@@ -337,7 +332,7 @@ public final class Dashboard {
                         .setDuty(duty)
                         .setMaintenanceMs(maintenanceMs)
                         .build();
-        NodeReply reply = calls.call(RpcMethod.CHANGE_NODE, request, NodeReply.class);
+        NodeReply reply = calls.call(Rpcs.CHANGE_NODE, request);
         if (reply.getErrno() != 0) {
             throw new IllegalArgumentException(reply.getMessage());
         }

@@ -16,8 +16,8 @@ import org.keelfs.report.Concern;
 import org.keelfs.report.QuotaReport;
 import org.keelfs.report.SessionReport;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.MonitorTables.SpacePoint;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 import org.keelfs.wire.proto.MetadataProto.StatusRequest;
@@ -106,8 +106,7 @@ public final class Monitor implements Runnable, AutoCloseable {
     }
 
     private void look() {
-        StatusReply now =
-                calls.call(RpcMethod.STATUS, StatusRequest.getDefaultInstance(), StatusReply.class);
+        StatusReply now = calls.call(Rpcs.STATUS, StatusRequest.getDefaultInstance());
         long nowMs = System.currentTimeMillis();
         events.onStatus(now);
         List<Concern> concerns = new ArrayList<>(new ClusterHealth(now).concerns());

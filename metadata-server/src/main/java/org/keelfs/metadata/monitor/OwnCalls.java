@@ -1,6 +1,7 @@
 package org.keelfs.metadata.monitor;
 
 import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.Message;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
 import java.util.List;
@@ -9,9 +10,9 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.keelfs.buffer.PayloadBuffer;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcHandler;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
@@ -34,7 +35,7 @@ public final class OwnCalls {
     }
 
     private record OwnRequest(
-            RpcMethod method,
+            Rpc<?, ?> method,
             MessageLite body,
             CompletableFuture<MessageLite> answer,
             long startNs,
@@ -90,11 +91,11 @@ public final class OwnCalls {
      *
      * @throws CompletionException with the failure of the call
      */
-    <M extends MessageLite> M call(RpcMethod method, MessageLite body, Class<M> reply) {
+    <Q extends Message, R extends Message> R call(Rpc<Q, R> method, Q body) {
         var answer = new CompletableFuture<MessageLite>().orTimeout(TIMEOUT_S, TimeUnit.SECONDS);
         service.onRequest(
                 new OwnRequest(method, body, answer, System.nanoTime(), USER.orElse("(server)")));
-        return reply.cast(await(answer));
+        return method.reply().cast(await(answer));
     }
 
     /** As {@code join}, but the end of the term interrupts the wait. */

@@ -18,13 +18,12 @@ import org.keelfs.model.VolumeRole;
 import org.keelfs.port.HttpCall;
 import org.keelfs.report.CertificateReport;
 import org.keelfs.report.PeopleReport;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.RightsCodec;
 import org.keelfs.wire.proto.MetadataProto.CertificatesReply;
 import org.keelfs.wire.proto.MetadataProto.CertificatesRequest;
 import org.keelfs.wire.proto.PeopleProto.ChangePeopleReply;
 import org.keelfs.wire.proto.PeopleProto.ChangePeopleRequest;
-import org.keelfs.wire.proto.PeopleProto.ListPeopleReply;
 import org.keelfs.wire.proto.PeopleProto.PeopleAction;
 
 /**
@@ -64,10 +63,7 @@ final class PeoplePage {
     }
 
     void list(HttpCall call) throws IOException {
-        var report =
-                new PeopleReport(
-                        request ->
-                                calls.call(RpcMethod.LIST_PEOPLE, request, ListPeopleReply.class));
+        var report = new PeopleReport(request -> calls.call(Rpcs.LIST_PEOPLE, request));
         call.answer(
                 200,
                 "application/json",
@@ -92,8 +88,7 @@ final class PeoplePage {
         var token = OneTimeSecret.random();
         try {
             ChangePeopleRequest request = requestOf(json.readTree(call.body()), token);
-            ChangePeopleReply reply =
-                    calls.call(RpcMethod.CHANGE_PEOPLE, request, ChangePeopleReply.class);
+            ChangePeopleReply reply = calls.call(Rpcs.CHANGE_PEOPLE, request);
             if (reply.getErrno() != 0) {
                 throw new IllegalArgumentException(reply.getMessage());
             }
@@ -120,7 +115,7 @@ final class PeoplePage {
             var request =
                     CertificatesRequest.newBuilder()
                             .setAfter(all.isEmpty() ? "" : all.getLast().name());
-            page = calls.call(RpcMethod.CERTIFICATES, request.build(), CertificatesReply.class);
+            page = calls.call(Rpcs.CERTIFICATES, request.build());
             page.getCertificatesList().forEach(each -> all.add(CertificateReport.of(each)));
         } while (page.getCertificatesCount() > 0);
         return all;

@@ -6,7 +6,7 @@ import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import org.keelfs.port.HttpCall;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsReply;
 import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsRequest;
 
@@ -28,13 +28,12 @@ record SnapshotsPage(OwnCalls calls, ObjectMapper json) {
         String volume = URLDecoder.decode(call.query(), StandardCharsets.UTF_8);
         ListSnapshotsReply reply =
                 calls.call(
-                        RpcMethod.LIST_SNAPSHOTS,
+                        Rpcs.LIST_SNAPSHOTS,
                         ListSnapshotsRequest.newBuilder()
                                 .setVolume(volume)
                                 .setSummaries(volume.isEmpty())
                                 .setSpace(true)
-                                .build(),
-                        ListSnapshotsReply.class);
+                                .build());
         if (reply.getErrno() != 0) {
             call.answer(404, "text/plain; charset=utf-8", reply.getMessage() + "\n");
             return;

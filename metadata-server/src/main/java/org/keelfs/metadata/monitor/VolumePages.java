@@ -9,7 +9,7 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.port.HttpCall;
 import org.keelfs.report.PackReport;
-import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.MetadataProto.DeviceStatus;
 import org.keelfs.wire.proto.MetadataProto.PackRunCounts;
 import org.keelfs.wire.proto.MetadataProto.PackRunStatus;
@@ -129,6 +129,6 @@ record VolumePages(OwnCalls calls, ObjectMapper json) {
     }
 
     private VolumeReply ask(VolumeRequest.Builder request) {
-        return calls.call(RpcMethod.VOLUME, request.build(), VolumeReply.class);
+        return calls.call(Rpcs.VOLUME, request.build());
     }
 }

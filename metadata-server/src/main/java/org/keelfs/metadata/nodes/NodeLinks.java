@@ -10,8 +10,8 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.model.NodeId;
 import org.keelfs.register.Digest;
 import org.keelfs.rpc.RpcClient;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.NodeRow;
 import org.keelfs.wire.GarbledFrameException;
 import org.keelfs.wire.RegisterCodec;
@@ -70,7 +70,7 @@ public final class NodeLinks {
             return CompletableFuture.completedFuture(List.of());
         }
         var frame = RegisterCodec.encodeRequests(capabilities, operations);
-        return client.call(RpcMethod.SECTORS, frame.message(), TIMEOUT_MS)
+        return client.call(Rpcs.SECTORS, frame.message(), List.of(), TIMEOUT_MS)
                 .thenApply(reply -> decode(reply, operations.size()))
                 .exceptionally(_ -> List.of());
     }

@@ -1,6 +1,7 @@
 package org.keelfs.metadata.nodes;
 
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -9,8 +10,8 @@ import org.keelfs.base.Futures;
 import org.keelfs.model.NodeId;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.NodeProto.SectorBatchRequest;
 
 /**
@@ -62,7 +63,11 @@ public final class NodeProbes {
         if (client == null) {
             return CompletableFuture.completedFuture(null);
         }
-        return client.call(RpcMethod.SECTORS, SectorBatchRequest.getDefaultInstance(), TIMEOUT_MS)
+        return client.call(
+                        Rpcs.SECTORS,
+                        SectorBatchRequest.getDefaultInstance(),
+                        List.of(),
+                        TIMEOUT_MS)
                 .handle(
                         (reply, failure) -> {
                             if (failure != null) {

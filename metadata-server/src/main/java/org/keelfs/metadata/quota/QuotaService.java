@@ -18,9 +18,7 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionRights;
 import org.keelfs.namespace.Modes;
 import org.keelfs.namespace.QuotaSearch;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcPeer;
-import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.Rpcs;
@@ -161,10 +159,9 @@ public record QuotaService(
             if (peer != null && session.volume() == volume) {
                 told.add(
                         peer.call(
-                                        RpcMethod.QUOTA_NOTICE,
+                                        Rpcs.QUOTA_NOTICE,
                                         QuotaNoticeRequest.getDefaultInstance(),
                                         NOTICE_TIMEOUT_MS)
-                                .thenAccept(RpcReply::release)
                                 .exceptionally(_ -> null));
             }
         }

@@ -14,9 +14,9 @@ import org.apache.ratis.protocol.exceptions.ReconfigurationTimeoutException;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Endpoints;
 import org.keelfs.base.Errno;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.MetadataFormat;
 import org.keelfs.wire.proto.MetadataProto.AddMemberReply;
 import org.keelfs.wire.proto.MetadataProto.AddMemberRequest;
@@ -98,7 +98,7 @@ public final class MemberChanges implements AutoCloseable {
 
     /** Takes ADD_MEMBER and REMOVE_MEMBER while this server leads. */
     public void onRequest(RpcRequest rpc) {
-        if (rpc.method() == RpcMethod.ADD_MEMBER) {
+        if (rpc.method() == Rpcs.ADD_MEMBER) {
             AddMemberRequest request = rpc.decode(AddMemberRequest.parser());
             queue(rpc, () -> add(rpc, request));
         } else {

@@ -16,7 +16,6 @@ import org.keelfs.rpc.ForwardingRequest;
 import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcHandler;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcStatus;
@@ -58,13 +57,13 @@ public final class MetadataService implements RpcHandler {
     @Override
     public void onRequest(RpcRequest received) {
         RpcRequest rpc =
-                Rpcs.of(received.method()).has(Rpc.Trait.ONE_AT_A_TIME)
+                received.method().has(Rpc.Trait.ONE_AT_A_TIME)
                         ? new SingleCall(received)
                         : received;
         Runnable handling = routes.decoded(rpc);
         executor.execute(
                 () -> {
-                    Rpc<?, ?> type = Rpcs.of(rpc.method());
+                    Rpc<?, ?> type = rpc.method();
                     boolean needsNodes = type.has(Rpc.Trait.WAITS_FOR_NODES);
                     if (needsNodes && !marks.hasHeardMost()) {
                         rpc.fail(
@@ -84,7 +83,7 @@ public final class MetadataService implements RpcHandler {
         } else if (rpc instanceof SingleCall single
                 && running.putIfAbsent(single.key(), single) != null) {
             rpc.fail(RpcStatus.BUSY, "another " + rpc.method() + " of this certificate runs");
-        } else if (rpc.method() == RpcMethod.RENEW) {
+        } else if (rpc.method() == Rpcs.RENEW) {
             sessions.budgets().runRenewal(rpc.callerName(), () -> handle(rpc, handling));
         } else {
             sessions.budgets().run(rpc.callerName(), () -> handle(rpc, handling));

@@ -28,8 +28,8 @@ import org.keelfs.model.Leasable;
 import org.keelfs.model.SessionId;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.namespace.Evicted;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcPeer;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.MountReport;
 import org.keelfs.wire.proto.MetadataProto.Recall;
@@ -164,7 +164,7 @@ public final class SessionEnds implements LeaseDriver.Port {
             }
             // The return of the lease is the answer. Without it the lease table repeats the recall.
             if (request.getRecallsCount() > 0) {
-                peer.tell(RpcMethod.RECALL, request.build());
+                peer.tell(Rpcs.RECALL, request.build());
             }
         }
     }

@@ -34,10 +34,10 @@ import org.keelfs.model.SessionId;
 import org.keelfs.model.SessionRights;
 import org.keelfs.namespace.Suspensions;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.RightsCodec;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionReply;
@@ -174,7 +174,7 @@ public final class SessionService {
         }
         // The request recalls nothing. Any answer shows a live process.
         var question = RecallRequest.newBuilder().setSession(old.id().value()).build();
-        return peer.call(RpcMethod.RECALL, question, ALIVE_TIMEOUT_MS)
+        return peer.call(Rpcs.RECALL, question, List.of(), ALIVE_TIMEOUT_MS)
                 .handleAsync(
                         (reply, _) -> {
                             if (reply != null) {

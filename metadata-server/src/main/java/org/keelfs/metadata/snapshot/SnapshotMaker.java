@@ -32,11 +32,12 @@ import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.SessionId;
 import org.keelfs.model.VolumeRole;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.SnapshotRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeRow;
@@ -250,7 +251,7 @@ public final class SnapshotMaker {
     private CompletableFuture<?> sync(Session session, List<String> unsynced) {
         return ask(
                 session,
-                RpcMethod.SYNC_MOUNT,
+                Rpcs.SYNC_MOUNT,
                 SyncMountRequest.getDefaultInstance(),
                 SYNC_TIMEOUT_MS,
                 reply -> {
@@ -313,7 +314,7 @@ public final class SnapshotMaker {
                         session ->
                                 ask(
                                         session,
-                                        RpcMethod.YIELD,
+                                        Rpcs.YIELD,
                                         YieldRequest.getDefaultInstance(),
                                         YIELD_TIMEOUT_MS,
                                         _ -> yielded.add(session.id())))
@@ -353,7 +354,7 @@ public final class SnapshotMaker {
     /** A session that has ended meanwhile need not answer. */
     private CompletableFuture<?> ask(
             Session session,
-            RpcMethod method,
+            Rpc<?, ?> method,
             MessageLite request,
             long timeoutMs,
             Consumer<RpcReply> onAnswer) {
@@ -367,7 +368,7 @@ public final class SnapshotMaker {
                 peer == null
                         ? CompletableFuture.failedFuture(
                                 new RpcException(RpcStatus.UNREACHABLE, "no connection"))
-                        : peer.call(method, request, timeoutMs);
+                        : peer.call(method, request, List.of(), timeoutMs);
         return call.handleAsync(
                 (reply, _) -> {
                     if (reply == null) {

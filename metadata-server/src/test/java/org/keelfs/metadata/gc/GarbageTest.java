@@ -46,9 +46,9 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
+import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.schema.ChunkRow;
@@ -88,7 +88,7 @@ class GarbageTest {
     private record Unreachable(NodeId node, Set<NodeId> asked) implements RpcClient {
         @Override
         public CompletableFuture<RpcReply> call(
-                RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+                Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
             asked.add(node);
             return CompletableFuture.failedFuture(
                     new RpcException(RpcStatus.UNREACHABLE, "nobody is there"));

@@ -12,7 +12,6 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.metadata.store.StoreBudget;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.Rpcs;
@@ -53,7 +52,7 @@ final class CallAnswersTest {
                                 (_, method, arguments) ->
                                         switch (method.getName()) {
                                             case "callerName" -> "admin";
-                                            case "method" -> RpcMethod.SNAPSHOT;
+                                            case "method" -> Rpcs.SNAPSHOT;
                                             default -> answers.add(arguments[0]);
                                         });
         CallAnswers.send(

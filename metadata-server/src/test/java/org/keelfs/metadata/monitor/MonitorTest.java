@@ -22,14 +22,13 @@ import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.quota.QuotaLists;
 import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
-import org.keelfs.wire.proto.QuotaProto.ListQuotasReply;
 import org.keelfs.wire.proto.QuotaProto.ListQuotasRequest;
 
 @Timeout(60)
@@ -174,11 +173,7 @@ final class MonitorTest {
         var failure =
                 assertThrows(
                         CompletionException.class,
-                        () ->
-                                calls.call(
-                                        RpcMethod.LIST_QUOTAS,
-                                        ListQuotasRequest.getDefaultInstance(),
-                                        ListQuotasReply.class));
+                        () -> calls.call(Rpcs.LIST_QUOTAS, ListQuotasRequest.getDefaultInstance()));
         assertEquals(
                 RpcStatus.FAILED,
                 assertInstanceOf(RpcException.class, failure.getCause()).status());

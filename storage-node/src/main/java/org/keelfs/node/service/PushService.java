@@ -11,10 +11,10 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.capability.CapabilityRights;
 import org.keelfs.security.capability.CapabilityVerdict;
 import org.keelfs.security.capability.CapabilityVerifier;
@@ -128,7 +128,7 @@ public final class PushService {
                                                     .build();
                                     var call =
                                             client.call(
-                                                    RpcMethod.PUSH,
+                                                    Rpcs.PUSH,
                                                     push,
                                                     List.of(bytes),
                                                     MessageLimits.FORWARD_MS);
