@@ -185,9 +185,11 @@ public record MountConfig(
     /** The options of mount(8) that are on. */
     public Set<MountFlag> flags() {
         var flags = EnumSet.noneOf(MountFlag.class);
-        add(flags, ro || path().indexOf(Name.SNAPSHOTS) == 0, MountFlag.RO);
-        add(flags, nosuid, MountFlag.NOSUID);
-        add(flags, nodev, MountFlag.NODEV);
+        // Root cannot remove a setuid program or a device node from a snapshot.
+        boolean isSnapshot = path().indexOf(Name.SNAPSHOTS) == 0;
+        add(flags, ro || isSnapshot, MountFlag.RO);
+        add(flags, nosuid || isSnapshot, MountFlag.NOSUID);
+        add(flags, nodev || isSnapshot, MountFlag.NODEV);
         add(flags, noexec, MountFlag.NOEXEC);
         add(flags, noatime, MountFlag.NOATIME);
         add(flags, nodiratime, MountFlag.NODIRATIME);

@@ -17,7 +17,7 @@ import org.keelfs.namespace.Xattrs;
  * still shows its mode and capabilities, because backup tools need them. Thread-safe.
  *
  * <p>This layer sees the kernel's inode numbers. In a mount of a single snapshot they look like
- * those of live files, so there the mount option nosuid decides.
+ * those of live files, so such a mount always has the option nosuid.
  */
 public final class NoSetuidInSnapshots extends ForwardingFileSystem {
     /** Without the group's execute bit, the setgid bit gives no privilege (inode(7)). */

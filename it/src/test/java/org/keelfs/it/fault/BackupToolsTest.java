@@ -48,6 +48,7 @@ final class BackupToolsTest {
                     began=$(date +%s); admin snapshot create $N-$day
                     echo later >>$A/d/b
                     admin mount main:/$N $PWD/m -o snapshot=$N-$day >>log 2>&1 & await '[ -e m/d ]'
+                    findmnt -no OPTIONS $PWD/m | grep -q '^ro,nosuid,nodev'
                     is $(stat -c %i m/d/a) $(stat -c %i $A/d/a); exits 1 touch m/new; says Read-only
                     touch state; cp state next; tar -c -g next --no-check-device -f $day.tar -C m .
                     sed -zi "1s/[0-9]*$/$began/; 2s/.*/0/" next; mv next state
