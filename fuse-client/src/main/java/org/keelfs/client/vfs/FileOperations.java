@@ -473,7 +473,9 @@ final class FileOperations {
             call.beforeWait(WaitRank.SERVER);
             data.flush(state.inode);
         } else if (freeSpace.isGone(call)) {
-            throw new FsException(Errno.ENOSPC, "the storage nodes are full");
+            throw new FsException(
+                    Errno.ENOSPC,
+                    "the storage nodes are full, or too few for the volume's replicas");
         }
     }
 
