@@ -34,6 +34,7 @@ import org.keelfs.wire.proto.MetadataProto.InviteRequest;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 import org.keelfs.wire.proto.MetadataProto.RightsValue;
 import org.keelfs.wire.proto.MetadataProto.RoleValue;
+import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -74,8 +75,8 @@ final class ClusterInvite implements Callable<Integer> {
             paramLabel = "VOLUME",
             description =
                     "The client may also use this volume; may be repeated. The token carries only the"
-                            + " password of the volume in this host's client.yaml, or of the first"
-                            + " --volume if there is no such file.")
+                            + " password of the volume in this host's client.yaml. Without that"
+                            + " file it is main, or the first --volume if main does not exist.")
     List<String> volumes = new ArrayList<>();
 
     @Option(
@@ -142,6 +143,15 @@ final class ClusterInvite implements Callable<Integer> {
         return node || !(client || metadata);
     }
 
+    private static boolean exists(AdminConnection server, String volume)
+            throws InterruptedException {
+        return server
+                .volume(VolumeRequest.newBuilder().setList(true).build())
+                .getVolumesList()
+                .stream()
+                .anyMatch(each -> each.getName().equals(volume));
+    }
+
     private String invite(AdminConnection server, AdminConfig admin, InstallPaths paths)
             throws IOException, InterruptedException {
         var secret = OneTimeSecret.random();
@@ -157,13 +167,15 @@ final class ClusterInvite implements Callable<Integer> {
             request.setRights(limits);
         }
         if (client) {
-            String volume = volumes.isEmpty() ? ClientSettings.MAIN_VOLUME : volumes.getFirst();
+            String volume = ClientSettings.MAIN_VOLUME;
             Path file = PasswordFile.defaultFile(paths);
             // The host of a further metadata server need not be a client.
             if (Files.exists(paths.client())) {
                 var mount = ConfigFile.load(paths.client(), MountConfig.class);
                 volume = mount.volume();
                 file = mount.passwordFile();
+            } else if (!volumes.isEmpty() && !exists(server, volume)) {
+                volume = volumes.getFirst();
             }
             byte[] password =
                     VolumeCommand.password(server, volume, SecretFile.passwordOf(file, volume));
