@@ -303,17 +303,22 @@ final class MetadataRestore implements Callable<Integer> {
                         : "The backup is of an earlier certificate authority. The present one stays, and no token or password of a user is valid.");
         var steps = new ArrayList<String>();
         steps.add("Start the servers of this host.");
+        if (!Files.exists(paths.password())) {
+            steps.add(
+                    "Copy the password files of the volumes from a client to "
+                            + paths.password().resolveSibling(""));
+        }
         steps.add("Change the password of each volume: keelfs volume passwd VOLUME");
         if (newAuthority) {
             steps.add(
-                    "For each other host, run keelfs cluster invite with --node, --client or --metadata as it needs, and run the printed command there.");
+                    "For one other host after another, run keelfs cluster invite with --node, --client or --metadata as it needs, and run the printed command there.");
         } else {
             steps.add("Start the storage nodes of the other hosts.");
         }
         steps.add("Remove each node of a stolen host: keelfs node remove NODE");
         steps.add("Look at the files, then accept the restore: keelfs fsck --repair");
         steps.add(
-                "Keep a copy of the new backup key %s, run keelfs metadata backup, and delete the older backups."
+                "Keep a copy of the new backup key %s, run keelfs metadata backup, and delete the older backups and backup.key.until-*."
                         .formatted(paths.backupKey()));
         if (!lockedOut.users().isEmpty()) {
             steps.add(

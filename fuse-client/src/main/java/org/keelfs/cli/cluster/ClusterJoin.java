@@ -148,11 +148,20 @@ final class ClusterJoin implements Callable<Integer> {
             return Set.of();
         }
         X509Certificate authority = sameOrLater(file, invitation);
-        var names = new TreeSet<>(List.of(NewServer.CONFIG, "admin", "client"));
-        names.addAll(files.names("node"));
         var found = new TreeSet<String>();
-        for (String name : names) {
+        for (String name : List.of(NewServer.CONFIG, "admin", "client")) {
             if (ConfigFiles.isOutdated(files.paths().config(name), authority)) {
+                found.add(name);
+            }
+        }
+        for (String name : files.names("node")) {
+            // A node whose certificate was issued by hand still trusts the old authority.
+            Path config = files.paths().config(name);
+            Path trusted = Path.of(ConfigFiles.setting(config, "ca"));
+            if (ConfigFiles.isOutdated(config, authority)
+                    || (Files.isRegularFile(trusted)
+                            && CertificateAuthority.replaces(
+                                    authority, TlsIdentity.readCertificate(trusted)))) {
                 found.add(name);
             }
         }
@@ -271,10 +280,12 @@ final class ClusterJoin implements Callable<Integer> {
         JoinClient.Admitted admitted = new JoinClient(invitation).ask(request.build());
         JoinReply reply = admitted.reply();
         X509Certificate authority = JoinClient.certificate(reply.getAuthority());
-        // A node counts as outdated until its certificate is replaced, so that comes last.
+        // A node counts as outdated until its certificates are replaced, so they come last.
+        for (Path config : outdatedNodes(files)) {
+            ConfigFiles.changeServer(config, admitted.leader(), membersOf(reply));
+        }
         for (Path config : outdatedNodes(files)) {
             PemFile.write(Path.of(ConfigFiles.setting(config, "ca")), authority);
-            ConfigFiles.changeServer(config, admitted.leader(), membersOf(reply));
         }
         var renewed = reply.getRenewedList().iterator();
         for (Path file : expired.keySet()) {

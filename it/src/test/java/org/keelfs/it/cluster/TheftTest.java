@@ -238,7 +238,18 @@ final class TheftTest {
                 present.holderOf(renewed).issuedMs());
         assertEquals(Role.NODE, present.holderOf(renewed).role());
 
+        // A node that joined after the backup is not known, and keeps its name.
+        String late = "late" + System.nanoTime();
+        X509Certificate unknown =
+                stolen.certify(late, Role.NODE, List.of(), KeyRequest.create().encoded());
+        renewed =
+                JoinClient.certificate(ask(renewalOf(unknown), invitationForNodes()).getRenewed(0));
+        assertEquals(late, present.holderOf(renewed).commonName());
+
         OneTimeSecret secret = invitationForNodes();
+        X509Certificate admin =
+                stolen.certify("unknown", Role.ADMIN, List.of(), KeyRequest.create().encoded());
+        assertTrue(refusal(renewalOf(admin), secret).contains("knows no storage node"));
         X509Certificate ownKey =
                 stolen.certify("host4-node1", Role.NODE, List.of(), KeyRequest.create().encoded());
         assertTrue(refusal(renewalOf(ownKey), secret).contains("knows no storage node"));

@@ -94,6 +94,9 @@ public final class IssuedCertificates {
      * The holder of a certificate that a host wants to have renewed. The thief of an earlier
      * authority can sign anything, so such a certificate only names a row and a key. It is renewed
      * only if these belong to a storage node, and nothing else is taken from it.
+     *
+     * <p>A node that joined after the restored backup has no row. It keeps its name, which gives it
+     * no more than the invitation would give a new node.
      */
     PeerIdentity holderOf(X509Certificate old) throws IOException {
         if (!isOutdated(old)) {
@@ -102,15 +105,18 @@ public final class IssuedCertificates {
         CertificateRow claimed = rowOf(old);
         String name = claimed.name();
         CertificateRow row = read(tables -> tables.authority().certificate(name));
+        List<NodeRow> stores =
+                read(Tables::nodes).stream().filter(node -> node.name().equals(name)).toList();
+        if (row == null && stores.isEmpty() && claimed.issuedMs() <= System.currentTimeMillis()) {
+            row = claimed;
+        }
         if (row == null
                 || !row.role().equalsIgnoreCase(Role.NODE.name())
                 || !MessageDigest.isEqual(row.keyHash(), claimed.keyHash())) {
             throw new IOException(
-                    "the cluster knows no storage node '%s' with this key: issue its certificate with `keelfs pki issue`"
+                    "the cluster knows no storage node '%s' with this key: issue its certificate with `keelfs pki issue`, and join again"
                             .formatted(Printable.of(name)));
         }
-        List<NodeRow> stores =
-                read(Tables::nodes).stream().filter(node -> node.name().equals(name)).toList();
         if (!stores.isEmpty() && stores.stream().allMatch(NodeRow::gone)) {
             throw new IOException(
                     "the storage node '%s' was removed: delete its configuration".formatted(name));
