@@ -22,6 +22,8 @@
     <maven.compiler.release>25</maven.compiler.release>
     <!-- Same bytes for the same sources: no build time in the jars. -->
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
+    <!-- Classes that the tests of several modules and the simulator use, and that the product does not contain. -->
+    <test.fixtures>${project.basedir}/../common/src/fixtures/java</test.fixtures>
     <!-- The runnable distribution: every module's jar except it, and what they need to run on Linux. -->
     <dist.lib>${maven.multiModuleProjectDirectory}/target/dist/lib</dist.lib>
 
@@ -341,6 +343,17 @@
             <parameters>true</parameters>
             <showWarnings>true</showWarnings>
           </configuration>
+          <executions>
+            <execution>
+              <id>default-testCompile</id>
+              <configuration>
+                <compileSourceRoots>
+                  <root>${project.build.testSourceDirectory}</root>
+                  <root>${test.fixtures}</root>
+                </compileSourceRoots>
+              </configuration>
+            </execution>
+          </executions>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
@@ -422,6 +435,9 @@
           <version>3.0.0</version>
           <configuration>
             <java>
+              <includes>
+                <include>src/*/java/**/*.java</include>
+              </includes>
               <googleJavaFormat>
                 <version>${google-java-format.version}</version>
                 <style>AOSP</style>

@@ -16,6 +16,15 @@
       <groupId>org.keelfs</groupId>
       <artifactId>keelfs-common</artifactId>
     </dependency>
+    <!-- Some tests run the client against the server's tables. They need neither RocksDB nor Ratis. -->
+    <dependency>
+      <groupId>org.keelfs</groupId>
+      <artifactId>keelfs-metadata-server</artifactId>
+      <scope>test</scope>
+      <exclusions>
+        <exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion>
+      </exclusions>
+    </dependency>
     <dependency>
       <groupId>com.github.jnr</groupId>
       <artifactId>jnr-ffi</artifactId>

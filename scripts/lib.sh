@@ -149,7 +149,7 @@ tools_classpath() {
     (
         lock_build
         cd "$KEELFS_ROOT" || exit
-        [ ! -s "$built/tools-classpath" ] || [ -n "$(find pom.xml ./*/pom.xml ./*/src/main -newer "$built/tools-classpath")" ] || exit 0
+        [ ! -s "$built/tools-classpath" ] || [ -n "$(find pom.xml ./*/pom.xml ./*/src/main common/src/fixtures -newer "$built/tools-classpath")" ] || exit 0
         build_step "building the tools" -Dquick -pl it -am compile dependency:build-classpath -DincludeScope=runtime \
             -DexcludeGroupIds=org.keelfs -Dmdep.outputFile=target/quick/tools-classpath
         touch "$built/tools-classpath" # Maven does not rewrite a file with the same content.

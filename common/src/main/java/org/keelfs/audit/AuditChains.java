@@ -31,9 +31,14 @@ import org.keelfs.wire.proto.AuditProto.AuditUsage;
  * <p>No row is trusted to be readable: a damaged log must not stop the file system.
  */
 public record AuditChains(AuditTables rows) {
-    static final int MAIN = 0;
+    /** The index of the chain that normally takes the records. */
+    public static final int MAIN = 0;
+
     static final int OVERFLOW = 1;
-    static final int CHAINS = 2;
+
+    /** The number of chains. */
+    public static final int CHAINS = 2;
+
     static final int HASH_BYTES = 32;
 
     /** The limit until a server has set its own. */
@@ -287,7 +292,8 @@ public record AuditChains(AuditTables rows) {
         head.setChains(chain, ends);
     }
 
-    AuditHead head() {
+    /** Returns the stored first and last position of each chain. */
+    public AuditHead head() {
         AuditHead head = parse(rows.state(HEAD), 0, AuditHead.getDefaultInstance());
         if (head.getChainsCount() == CHAINS) {
             return head;
@@ -310,16 +316,18 @@ public record AuditChains(AuditTables rows) {
                 head.getChains(OVERFLOW).getDropped().getRecord());
     }
 
-    static AuditPoint point(long number, ByteString hash) {
+    /** Returns the position in a chain that a record with this number and hash has. */
+    public static AuditPoint point(long number, ByteString hash) {
         return AuditPoint.newBuilder().setRecord(number).setHash(hash).build();
     }
 
-    static ByteString storedHash(byte[] value) {
+    /** Returns the hash that is stored in a row, without verifying it. */
+    public static ByteString storedHash(byte[] value) {
         return ByteString.copyFrom(value, 0, Math.min(HASH_BYTES, value.length));
     }
 
     /** SHA-256 over the hash before, the number, and the record in this row. */
-    static ByteString hash(ByteString before, long number, byte[] value) {
+    public static ByteString hash(ByteString before, long number, byte[] value) {
         try {
             MessageDigest digest = MessageDigest.getInstance("SHA-256");
             digest.update(before.toByteArray());
@@ -333,7 +341,7 @@ public record AuditChains(AuditTables rows) {
     }
 
     /** The record in a row. An unreadable one is empty. */
-    static AuditRecord recordOf(byte[] value) {
+    public static AuditRecord recordOf(byte[] value) {
         return parse(value, HASH_BYTES, AuditRecord.getDefaultInstance());
     }
 

@@ -352,7 +352,7 @@ public final class LeaseHolder {
     }
 
     /** Laws that hold between any two inputs. */
-    void invariants() {
+    public void invariants() {
         Invariant.check(users >= calls && calls >= 0, "%d users, %d calls", users, calls);
     }
 }

@@ -1,4 +1,7 @@
-/** Lease state machines: the table of the server, the holder of the client. */
+/**
+ * The client's half of the lease protocol as a state machine, and the types that it shares with the
+ * server.
+ */
 @CheckReturnValue
 @NullMarked
 package org.keelfs.lease;

@@ -40,7 +40,7 @@ public final class InodeLocks {
         this(total, new LockSteps());
     }
 
-    InodeLocks(ObjIntConsumer<SessionId> total, LockSteps steps) {
+    public InodeLocks(ObjIntConsumer<SessionId> total, LockSteps steps) {
         this.steps = steps;
         this.total = total;
     }
@@ -77,7 +77,7 @@ public final class InodeLocks {
     }
 
     /** Passes on every owner whose locks forbid this one. */
-    void forEachBlocker(RangeLock wanted, Consumer<LockOwner> sink) {
+    public void forEachBlocker(RangeLock wanted, Consumer<LockOwner> sink) {
         for (Map.Entry<LockOwner, TreeMap<Long, RangeLock>> entry : held.entrySet()) {
             if (firstConflict(entry.getValue(), wanted) != null) {
                 sink.accept(entry.getKey());

@@ -37,7 +37,8 @@ public record LockAnswer(Status status, @Nullable RangeLock conflict, boolean de
         LOST
     }
 
-    static LockAnswer of(Status status) {
+    /** Returns a reply that has only a status. */
+    public static LockAnswer of(Status status) {
         return new LockAnswer(status, null, false);
     }
 }

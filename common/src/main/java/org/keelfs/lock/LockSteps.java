@@ -1,24 +1,27 @@
 package org.keelfs.lock;
 
 /**
- * The comparisons of locks that one input of the lock table may still make. Waits times owners
- * would be minutes.
+ * Limits how many locks the lock table compares while it handles one input. Without a limit, many
+ * waiters and many owners of one file could occupy the server for minutes.
  */
-final class LockSteps {
+public final class LockSteps {
     /** About a tenth of a second. */
     private static final long INPUT_MAX = 2_000_000;
 
     private long left = Long.MAX_VALUE;
 
-    void beginInput() {
+    /** Resets the budget. There is no limit before the first call. */
+    public void beginInput() {
         left = INPUT_MAX;
     }
 
-    void take() {
+    /** Counts one comparison. */
+    public void take() {
         left--;
     }
 
-    boolean areLeft() {
+    /** Whether the budget allows another comparison. */
+    public boolean areLeft() {
         return left > 0;
     }
 }

@@ -1,6 +1,6 @@
 /**
- * State machines of file locks: flock(2), fcntl(2) and OFD locks between mounts, their waits,
- * deadlocks and delegation.
+ * The flock(2), fcntl(2) and OFD locks of one file. The server uses these types, and so does a
+ * mount to which a file's locks are delegated.
  */
 @NullMarked
 package org.keelfs.lock;

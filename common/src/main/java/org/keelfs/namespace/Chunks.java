@@ -115,13 +115,14 @@ public final class Chunks {
     }
 
     /** A copy is OPEN or deleted, so it no longer needs its origin. */
-    static void releaseOrigin(NamespaceTables tables, ChunkId origin) {
+    public static void releaseOrigin(NamespaceTables tables, ChunkId origin) {
         ChunkRow row = chunkOrThrow(tables, origin);
         tables.putChunk(row.withCopies(row.copies() - 1));
         release(tables, origin);
     }
 
-    static ChunkRow chunkOrThrow(NamespaceTables tables, ChunkId id) {
+    /** Returns the row of a chunk that must exist. */
+    public static ChunkRow chunkOrThrow(NamespaceTables tables, ChunkId id) {
         ChunkRow chunk = tables.chunk(id);
         if (chunk == null) {
             throw new InvariantViolation("a chunk map holds " + id + ", which does not exist");

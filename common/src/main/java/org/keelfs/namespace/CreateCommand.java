@@ -45,7 +45,7 @@ public record CreateCommand(
     /**
      * st_size of every directory. Programs expect the size of a block, and nothing depends on it.
      */
-    static final long DIRECTORY_BYTES = 4096;
+    public static final long DIRECTORY_BYTES = 4096;
 
     /** Only st_nlink limits the number of subdirectories, as on XFS. */
     static final int LINK_COUNT_MAX = Integer.MAX_VALUE;

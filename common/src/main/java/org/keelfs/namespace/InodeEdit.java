@@ -70,7 +70,8 @@ public final class InodeEdit {
         return this;
     }
 
-    InodeEdit addLinks(int count) {
+    /** Changes the link count by a positive or negative number. */
+    public InodeEdit addLinks(int count) {
         attributes = attributes.withLinkCount(attributes.linkCount() + count);
         return this;
     }

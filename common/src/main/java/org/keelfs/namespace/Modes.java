@@ -6,7 +6,7 @@ public final class Modes {
     public static final int SETGID = 02000;
     static final int STICKY = 01000;
     public static final int GROUP_EXECUTE = 0010;
-    static final int ALL = 07777;
+    public static final int ALL = 07777;
     static final int PERMISSIONS = 0777;
 
     /** R_OK. */

@@ -69,7 +69,7 @@ public final class Orphans {
      * Removes an inode without links and pins, and everything that belongs to it. Returns whether
      * it did.
      */
-    static boolean removeIfUnused(NamespaceTables tables, InodeRow row) {
+    public static boolean removeIfUnused(NamespaceTables tables, InodeRow row) {
         if (row.attributes().linkCount() > 0 || tables.isPinnedByAny(row.id())) {
             return false;
         }

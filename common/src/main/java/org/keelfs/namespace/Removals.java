@@ -47,7 +47,7 @@ public final class Removals {
      * Removes extended attributes and chunks of an inode that is about to go, about {@code limit}
      * at most. Returns the rows that were read; 0: none is left.
      */
-    static int empty(Tables tables, InodeRow going, int limit) {
+    public static int empty(Tables tables, InodeRow going, int limit) {
         InodeId inode = going.id();
         int xattrs = going.xattrBytes() == 0 ? 0 : removeXattrs(tables, inode, limit);
         if (xattrs > 0 || !going.attributes().isRegular()) {

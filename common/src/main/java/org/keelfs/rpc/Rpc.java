@@ -51,7 +51,7 @@ public final class Rpc<Q extends Message, R extends Message> {
     private final String name;
     private final Class<Q> request;
     private final Class<R> reply;
-    private final Callers callers;
+    private final AllowedRoles roles;
     private final Set<Trait> traits;
 
     Rpc(
@@ -59,13 +59,13 @@ public final class Rpc<Q extends Message, R extends Message> {
             String name,
             Class<Q> request,
             Class<R> reply,
-            Callers callers,
+            AllowedRoles roles,
             Set<Trait> traits) {
         this.number = number;
         this.name = name;
         this.request = request;
         this.reply = reply;
-        this.callers = callers;
+        this.roles = roles;
         this.traits = traits;
     }
 
@@ -84,8 +84,8 @@ public final class Rpc<Q extends Message, R extends Message> {
         return reply;
     }
 
-    Callers callers() {
-        return callers;
+    AllowedRoles roles() {
+        return roles;
     }
 
     /** Whether the server treats the call in this way. */

@@ -9,13 +9,13 @@ import org.keelfs.security.tls.Role;
 @FunctionalInterface
 public interface RpcAuthority {
     /** The port at which a metadata server serves clients, storage nodes and administrators. */
-    RpcAuthority METADATA_SERVER = (role, rpc) -> rpc.callers().metadataServer().contains(role);
+    RpcAuthority METADATA_SERVER = (role, rpc) -> rpc.roles().metadataServer().contains(role);
 
     /** The port at which a metadata server exchanges Raft messages with the others. */
-    RpcAuthority RAFT_PORT = (role, rpc) -> rpc.callers().raftPort().contains(role);
+    RpcAuthority RAFT_PORT = (role, rpc) -> rpc.roles().raftPort().contains(role);
 
     /** The port of a storage node. */
-    RpcAuthority STORAGE_NODE = (role, rpc) -> rpc.callers().storageNode().contains(role);
+    RpcAuthority STORAGE_NODE = (role, rpc) -> rpc.roles().storageNode().contains(role);
 
     /** Whether the holder of a certificate with this role may send the call. */
     boolean allows(Role role, Rpc<?, ?> rpc);

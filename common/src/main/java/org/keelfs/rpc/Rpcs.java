@@ -1,9 +1,9 @@
 package org.keelfs.rpc;
 
-import static org.keelfs.rpc.Callers.toClient;
-import static org.keelfs.rpc.Callers.toMetadataServer;
-import static org.keelfs.rpc.Callers.toRaftPort;
-import static org.keelfs.rpc.Callers.toStorageNode;
+import static org.keelfs.rpc.AllowedRoles.toClient;
+import static org.keelfs.rpc.AllowedRoles.toMetadataServer;
+import static org.keelfs.rpc.AllowedRoles.toRaftPort;
+import static org.keelfs.rpc.AllowedRoles.toStorageNode;
 import static org.keelfs.rpc.Rpc.Trait.ONE_AT_A_TIME;
 import static org.keelfs.rpc.Rpc.Trait.REPORTS_ON_NODES;
 import static org.keelfs.rpc.Rpc.Trait.ROUTINE;
@@ -964,9 +964,9 @@ public final class Rpcs {
             String name,
             Class<Q> request,
             Class<R> reply,
-            Callers callers,
+            AllowedRoles roles,
             Rpc.Trait... traits) {
-        var rpc = new Rpc<>(number, name, request, reply, callers, Set.of(traits));
+        var rpc = new Rpc<>(number, name, request, reply, roles, Set.of(traits));
         Invariant.check(BY_NUMBER.put(number, rpc) == null, "two calls have the same number");
         ALL.add(rpc);
         return rpc;

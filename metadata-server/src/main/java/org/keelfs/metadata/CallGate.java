@@ -7,7 +7,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FairBudget;
-import org.keelfs.replication.CallQueue;
+import org.keelfs.metadata.log.replicated.CallQueue;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcRequest;

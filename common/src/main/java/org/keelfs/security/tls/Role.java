@@ -7,10 +7,5 @@ public enum Role {
     METADATA,
     ADMIN,
     /** A user who has logged in. Only a login gives such a certificate. */
-    PERSON;
-
-    /** Whether the holder uses volumes. */
-    public boolean opensSessions() {
-        return this == CLIENT || this == PERSON;
-    }
+    PERSON
 }

@@ -20,6 +20,8 @@ import org.keelfs.client.cache.CachedDirectory.Child;
 import org.keelfs.client.cache.CachedInode;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.lease.LeaseMode;
+import org.keelfs.metadata.namespace.RootDirectory;
+import org.keelfs.metadata.tables.StoredTables;
 import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
@@ -33,7 +35,6 @@ import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.Origin;
 import org.keelfs.namespace.PinCommand;
-import org.keelfs.namespace.RootDirectory;
 import org.keelfs.schema.EntryRow;
 import org.keelfs.schema.InodePool;
 import org.keelfs.schema.InodeRow;
@@ -41,7 +42,6 @@ import org.keelfs.schema.SessionRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeRow;
 import org.keelfs.schema.XattrRow;
-import org.keelfs.tables.StoredTables;
 
 /**
  * One mount with namespace write-back, a server, and another session, without threads: what

@@ -23,6 +23,8 @@ import org.keelfs.client.api.FileLock;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.api.FileSystemStatistics;
 import org.keelfs.client.api.Opened;
+import org.keelfs.metadata.namespace.RootDirectory;
+import org.keelfs.metadata.tables.StoredTables;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
 import org.keelfs.model.FileType;
@@ -38,7 +40,6 @@ import org.keelfs.namespace.Origin;
 import org.keelfs.namespace.PinCommand;
 import org.keelfs.namespace.RemoveXattrCommand;
 import org.keelfs.namespace.RenameCommand;
-import org.keelfs.namespace.RootDirectory;
 import org.keelfs.namespace.SetAttributesCommand;
 import org.keelfs.namespace.SetXattrCommand;
 import org.keelfs.namespace.UnlinkCommand;
@@ -48,7 +49,6 @@ import org.keelfs.schema.EntryRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeRow;
 import org.keelfs.schema.XattrRow;
-import org.keelfs.tables.StoredTables;
 
 /**
  * A file system in this process's memory: it shows how fast an adapter can be, and the tests of the

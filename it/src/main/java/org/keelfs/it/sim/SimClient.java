@@ -8,7 +8,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.it.check.SectorAccess;
 import org.keelfs.lease.LeaseMode;
-import org.keelfs.lease.LeaseState;
+import org.keelfs.metadata.lease.table.LeaseState;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.SessionId;
 import org.keelfs.register.ChunkGrant.Mode;

@@ -2,9 +2,9 @@ package org.keelfs.it.sim;
 
 import java.util.ArrayDeque;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.tables.Family;
-import org.keelfs.tables.KeySpace;
-import org.keelfs.tables.MemoryKeys;
+import org.keelfs.metadata.tables.Family;
+import org.keelfs.metadata.tables.KeySpace;
+import org.keelfs.metadata.tables.MemoryKeys;
 
 /**
  * The store of the metadata server. A power cut takes back the commits of packs that are not

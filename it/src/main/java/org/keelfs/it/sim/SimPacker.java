@@ -3,7 +3,7 @@ package org.keelfs.it.sim;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.IntStream;
-import org.keelfs.layout.PackDraft;
+import org.keelfs.metadata.layout.rules.PackDraft;
 import org.keelfs.model.SectorRun;
 import org.keelfs.register.ChunkSession;
 import org.keelfs.register.ReadOutcome;

@@ -7,7 +7,7 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
 import org.keelfs.it.sim.SimSnapshotCounts.SnapshotCase;
-import org.keelfs.layout.ChunkWant;
+import org.keelfs.metadata.layout.rules.ChunkWant;
 import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.ChunkSession;
 import org.keelfs.register.ReadOutcome;

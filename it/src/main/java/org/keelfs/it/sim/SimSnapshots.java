@@ -9,7 +9,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.it.check.SnapshotReads;
 import org.keelfs.it.sim.SimSnapshotCounts.SnapshotCase;
-import org.keelfs.layout.ChunkAnswer;
+import org.keelfs.metadata.layout.rules.ChunkAnswer;
 import org.keelfs.metadata.snapshot.CreateSnapshotTransaction;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.SessionId;

@@ -14,7 +14,7 @@ import org.keelfs.it.system.host.VirtualTime;
 import org.keelfs.it.system.kernel.FailedCall;
 import org.keelfs.it.system.kernel.UserProcess;
 import org.keelfs.lease.LeaseMode;
-import org.keelfs.lease.LeaseTable;
+import org.keelfs.metadata.lease.table.LeaseTable;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 

@@ -11,7 +11,7 @@ import org.keelfs.it.system.cluster.ServerHost;
 import org.keelfs.it.system.host.VirtualTime;
 import org.keelfs.it.system.jdk.JdkHooks;
 import org.keelfs.lease.LeaseMode;
-import org.keelfs.lease.LeaseTable;
+import org.keelfs.metadata.lease.table.LeaseTable;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 

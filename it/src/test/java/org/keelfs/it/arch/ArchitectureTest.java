@@ -46,13 +46,16 @@ final class ArchitectureTest {
             packages(
                     "register..",
                     "lease..",
-                    "layout..",
                     "lock..",
                     "replicaset..",
                     "schema",
                     "namespace..",
-                    "access",
-                    "replication..");
+                    "metadata.access",
+                    "metadata.layout.rules",
+                    "metadata.lease.table",
+                    "metadata.lock.table",
+                    "metadata.log.replicated",
+                    "metadata.namespace");
 
     /** Composition roots: the packages that wire a process together, and the command line. */
     private static final String[] ROOTS =
@@ -89,16 +92,18 @@ final class ArchitectureTest {
                                         "model..",
                                         "register..",
                                         "lease..",
-                                        "layout..",
                                         "lock..",
                                         "replicaset..",
                                         "schema",
-                                        "namespace.."));
-                if (machine.endsWith(".replication..")) {
-                    allowed.add("tables.."); // The replicated log carries encoded rows.
+                                        "namespace..",
+                                        "metadata.lease.table",
+                                        "metadata.namespace"));
+                if (machine.endsWith(".replicated")) {
+                    // The replicated log carries encoded rows.
+                    allowed.addAll(List.of("metadata.tables", "schema.proto"));
                 }
-                if (machine.endsWith(".layout..")) {
-                    allowed.add("access"); // A new chunk needs quota.
+                if (machine.endsWith(".layout.rules")) {
+                    allowed.add("metadata.access"); // A new chunk needs quota.
                 }
                 uses(machine.substring(ROOT.length()), allowed.toArray(String[]::new));
             }
@@ -189,7 +194,7 @@ final class ArchitectureTest {
         @Test
         void theProcessesDoNotImportEachOther() {
             String[] client = packages("client..", "fuse..", "nbd", "cli..");
-            String[] server = packages("metadata..", "layout..", "access");
+            String[] server = packages("metadata..");
             apart(packages("node.."), server);
             apart(packages("node.."), client);
             apart(server, client);
@@ -215,15 +220,7 @@ final class ArchitectureTest {
         @Test
         void commonImportsNoProcess() {
             String[] processes =
-                    packages(
-                            "node..",
-                            "metadata..",
-                            "layout..",
-                            "access",
-                            "client..",
-                            "fuse..",
-                            "nbd",
-                            "cli..");
+                    packages("node..", "metadata..", "client..", "fuse..", "nbd", "cli..");
             check(
                     noClasses()
                             .that()
@@ -476,13 +473,20 @@ final class ArchitectureTest {
         }
 
         @Test
-        void transactionsKnowOnlyTheLog() {
-            usesSiblings("metadata", "transaction", "log");
+        void transactionsKnowOnlyTheLogAndTheRules() {
+            usesSiblings("metadata", "transaction", "log", "access", "layout.rules", "namespace");
         }
 
         @Test
         void theRegistryOfNodesDoesNotHeal() {
-            usesSiblings("metadata", "nodes", "log", "monitor", "placement");
+            usesSiblings(
+                    "metadata",
+                    "nodes",
+                    "log",
+                    "monitor",
+                    "placement",
+                    "lease.table",
+                    "lock.table");
         }
     }
 

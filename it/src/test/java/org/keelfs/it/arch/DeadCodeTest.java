@@ -38,12 +38,11 @@ final class DeadCodeTest {
     private static final Set<String> FOR_OTHER_TESTS =
             Set.of(
                     "CapabilitySigner.sign",
-                    "CertificateAuthority.certificate",
                     "ChunkIndex.invariants",
                     "CommandQueue.invariants",
+                    "LeaseHolder.invariants",
                     "LockTable.waitCount",
-                    "RpcClient.isConnected",
-                    "WrappedPayload.of");
+                    "RpcClient.isConnected");
 
     /** The sources of all tests of a package. */
     private final Map<String, String> tests = new HashMap<>();
@@ -76,7 +75,13 @@ final class DeadCodeTest {
 
     private static Stream<JavaClass> product() {
         return CLASSES.stream()
-                .filter(type -> !type.getPackageName().startsWith("org.keelfs.it"))
+                .filter(
+                        type ->
+                                !type.getSource()
+                                        .orElseThrow()
+                                        .getUri()
+                                        .toString()
+                                        .contains("/it/target/"))
                 .filter(type -> !type.getPackageName().endsWith(".proto"))
                 .filter(type -> !type.isAnnotation());
     }

@@ -40,6 +40,7 @@ import org.keelfs.metadata.MetadataConfig;
 import org.keelfs.metadata.raft.MemberFile;
 import org.keelfs.metadata.store.RocksStore;
 import org.keelfs.metadata.store.StoreBudget;
+import org.keelfs.metadata.tables.StoredTables;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
@@ -64,7 +65,6 @@ import org.keelfs.schema.Usage;
 import org.keelfs.schema.VolumeRow;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.Role;
-import org.keelfs.tables.StoredTables;
 
 /**
  * Opens the stores of each release in this process. {@code scripts/kept-stores} has made them, and

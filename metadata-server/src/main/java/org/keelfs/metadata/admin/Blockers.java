@@ -2,9 +2,9 @@ package org.keelfs.metadata.admin;
 
 import java.util.List;
 import org.keelfs.base.Clock;
-import org.keelfs.lease.LeaseTable;
-import org.keelfs.lock.LockTable;
 import org.keelfs.metadata.lease.Neighbours;
+import org.keelfs.metadata.lease.table.LeaseTable;
+import org.keelfs.metadata.lock.table.LockTable;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.InodeId;

@@ -3,8 +3,6 @@ package org.keelfs.metadata.audit;
 import com.google.protobuf.MessageLite;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
-import org.keelfs.audit.AuditCheck;
-import org.keelfs.audit.AuditSearch;
 import org.keelfs.metadata.log.CallAnswers;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.rpc.RpcRequest;

@@ -2,10 +2,10 @@ package org.keelfs.metadata.fsck;
 
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.metadata.namespace.UsageRecount;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.namespace.RowRepair;
-import org.keelfs.namespace.UsageRecount;
 import org.keelfs.schema.QuotaAccount;
 
 /**

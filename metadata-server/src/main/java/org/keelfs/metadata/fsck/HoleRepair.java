@@ -9,8 +9,8 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.keelfs.base.Futures;
 import org.keelfs.metadata.heal.LostRanges;
+import org.keelfs.metadata.namespace.ChunkWalk;
 import org.keelfs.model.ChunkId;
-import org.keelfs.namespace.ChunkWalk;
 import org.keelfs.namespace.RowRepair;
 import org.keelfs.schema.ChunkRow;
 

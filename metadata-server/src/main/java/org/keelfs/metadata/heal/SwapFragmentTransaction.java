@@ -1,7 +1,7 @@
 package org.keelfs.metadata.heal;
 
-import org.keelfs.layout.FragmentSwap;
-import org.keelfs.layout.FragmentSwaps;
+import org.keelfs.metadata.layout.rules.FragmentSwap;
+import org.keelfs.metadata.layout.rules.FragmentSwaps;
 import org.keelfs.metadata.log.Transaction;
 import org.keelfs.schema.Tables;
 

@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.crypto.Sha256;
 import org.keelfs.lease.LeaseMode;
-import org.keelfs.lease.LeaseState;
+import org.keelfs.metadata.lease.table.LeaseState;
 import org.keelfs.model.InodeId;
 import org.keelfs.schema.ChunkMapEntry;
 import org.keelfs.schema.Tables;

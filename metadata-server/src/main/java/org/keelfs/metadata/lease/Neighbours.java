@@ -4,7 +4,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.lease.LeaseNeed;
+import org.keelfs.metadata.lease.table.LeaseNeed;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;

@@ -1,8 +1,8 @@
 package org.keelfs.metadata.pack;
 
 import java.util.List;
-import org.keelfs.layout.PackDraft;
-import org.keelfs.layout.PackRules;
+import org.keelfs.metadata.layout.rules.PackDraft;
+import org.keelfs.metadata.layout.rules.PackRules;
 import org.keelfs.metadata.log.Transaction;
 import org.keelfs.schema.Tables;
 

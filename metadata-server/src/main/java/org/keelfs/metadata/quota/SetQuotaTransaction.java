@@ -2,9 +2,9 @@ package org.keelfs.metadata.quota;
 
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.access.QuotaBound;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.metadata.access.QuotaBound;
 import org.keelfs.metadata.log.Transaction;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;

@@ -12,12 +12,12 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.AtomicFile;
 import org.keelfs.base.FileTrees;
+import org.keelfs.metadata.log.replicated.Applier;
 import org.keelfs.metadata.store.RocksStore;
 import org.keelfs.metadata.store.StoreBudget;
-import org.keelfs.replication.Applier;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
-import org.keelfs.tables.proto.Rows.RowChange;
+import org.keelfs.schema.proto.Rows.RowChange;
 
 /**
  * The database of a member, with the committed entries. A snapshot from the leader replaces it.

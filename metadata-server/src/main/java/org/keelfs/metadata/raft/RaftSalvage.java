@@ -14,9 +14,9 @@ import org.apache.ratis.server.raftlog.segmented.LogSegment;
 import org.apache.ratis.server.raftlog.segmented.LogSegmentPath;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.InvariantViolation;
+import org.keelfs.metadata.log.replicated.Applier;
 import org.keelfs.metadata.store.RocksStore;
-import org.keelfs.replication.Applier;
-import org.keelfs.tables.proto.Rows.LogEntry;
+import org.keelfs.schema.proto.Rows.LogEntry;
 
 /** Reads the Raft log of a server that does not run. Changes no file of Raft. */
 public final class RaftSalvage {

@@ -18,13 +18,13 @@ import org.keelfs.base.ThrottledLog;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.Submitted;
 import org.keelfs.metadata.log.Transaction;
+import org.keelfs.metadata.log.replicated.Proposer;
 import org.keelfs.metadata.store.RocksStore;
 import org.keelfs.metadata.store.StoreException;
-import org.keelfs.replication.Proposer;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.schema.Tables;
-import org.keelfs.tables.proto.Rows.LogEntry;
+import org.keelfs.schema.proto.Rows.LogEntry;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

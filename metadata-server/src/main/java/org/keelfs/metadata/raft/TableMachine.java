@@ -16,8 +16,8 @@ import org.apache.ratis.util.LifeCycle;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.AtomicFile;
 import org.keelfs.base.FileTrees;
-import org.keelfs.replication.Applier;
-import org.keelfs.tables.proto.Rows.LogEntry;
+import org.keelfs.metadata.log.replicated.Applier;
+import org.keelfs.schema.proto.Rows.LogEntry;
 
 /**
  * Ratis' state machine: it writes committed entries to the database. The database stores no Raft

@@ -1,7 +1,7 @@
 package org.keelfs.metadata.restore;
 
 import java.util.List;
-import org.keelfs.layout.ChunkChange;
+import org.keelfs.metadata.layout.rules.ChunkChange;
 import org.keelfs.metadata.log.Transaction;
 import org.keelfs.schema.Counter;
 import org.keelfs.schema.RevocationRow;

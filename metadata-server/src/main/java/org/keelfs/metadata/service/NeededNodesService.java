@@ -3,7 +3,7 @@ package org.keelfs.metadata.service;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
-import org.keelfs.access.SessionPermissions.Use;
+import org.keelfs.metadata.access.SessionPermissions.Use;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.session.Sessions.Session;

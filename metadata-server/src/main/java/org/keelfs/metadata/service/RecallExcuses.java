@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
-import org.keelfs.lease.LeaseTable;
+import org.keelfs.metadata.lease.table.LeaseTable;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.session.Sessions.Session;
@@ -43,7 +43,7 @@ public final class RecallExcuses {
         this.disk = disk;
     }
 
-    /** See {@link org.keelfs.lease.LeaseEffects#excuses}. */
+    /** See {@link org.keelfs.metadata.lease.table.LeaseEffects#excuses}. */
     boolean hold(Session session, InodeId inode, boolean progressed, long waitedNs) {
         // A session below the role root may lie about its progress.
         boolean trusted =

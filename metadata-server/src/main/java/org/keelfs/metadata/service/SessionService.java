@@ -14,10 +14,10 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.lease.LeaseMode;
-import org.keelfs.lease.LeaseReturn;
-import org.keelfs.lease.LeaseState;
 import org.keelfs.metadata.layout.Layouts;
 import org.keelfs.metadata.lease.LeaseDriver;
+import org.keelfs.metadata.lease.table.LeaseReturn;
+import org.keelfs.metadata.lease.table.LeaseState;
 import org.keelfs.metadata.log.CallAnswers;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
@@ -372,7 +372,7 @@ public final class SessionService {
                 : require(rpc, id);
     }
 
-    /** {@link org.keelfs.lease.LeaseTable#incarnation}. */
+    /** {@link org.keelfs.metadata.lease.table.LeaseTable#incarnation}. */
     long incarnationOf(SessionId session) {
         return leases.table().incarnation(session, incarnation);
     }

@@ -3,7 +3,7 @@ package org.keelfs.metadata.service;
 import com.google.protobuf.ByteString;
 import java.util.List;
 import org.keelfs.lease.LeaseMode;
-import org.keelfs.lease.LeaseState;
+import org.keelfs.metadata.lease.table.LeaseState;
 import org.keelfs.schema.InodePool;
 import org.keelfs.schema.VolumeRow;
 import org.keelfs.schema.XattrRow;

@@ -2,7 +2,7 @@ package org.keelfs.metadata.transaction;
 
 import java.util.List;
 import java.util.Optional;
-import org.keelfs.layout.ChunkChange;
+import org.keelfs.metadata.layout.rules.ChunkChange;
 import org.keelfs.metadata.log.Transaction;
 import org.keelfs.schema.ChunkRow;
 import org.keelfs.schema.Tables;

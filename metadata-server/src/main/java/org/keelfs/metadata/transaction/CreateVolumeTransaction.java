@@ -4,7 +4,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.metadata.log.Transaction;
-import org.keelfs.namespace.RootDirectory;
+import org.keelfs.metadata.namespace.RootDirectory;
 import org.keelfs.schema.Counter;
 import org.keelfs.schema.QuotaAccount;
 import org.keelfs.schema.QuotaRow;

@@ -1,8 +1,8 @@
 package org.keelfs.metadata.transaction;
 
-import org.keelfs.access.QuotaBound;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.metadata.access.QuotaBound;
 import org.keelfs.metadata.log.Transaction;
 import org.keelfs.model.SessionId;
 import org.keelfs.model.SessionRights;

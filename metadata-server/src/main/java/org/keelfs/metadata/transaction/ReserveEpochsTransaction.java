@@ -1,6 +1,6 @@
 package org.keelfs.metadata.transaction;
 
-import org.keelfs.layout.Epochs;
+import org.keelfs.metadata.layout.rules.Epochs;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.Transaction;
 import org.keelfs.schema.Tables;

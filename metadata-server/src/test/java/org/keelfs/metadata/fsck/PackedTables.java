@@ -5,7 +5,9 @@ import java.util.List;
 import java.util.Objects;
 import java.util.stream.IntStream;
 import org.keelfs.base.Clock;
-import org.keelfs.layout.ChunkChange;
+import org.keelfs.metadata.layout.rules.ChunkChange;
+import org.keelfs.metadata.namespace.RootDirectory;
+import org.keelfs.metadata.tables.StoredTables;
 import org.keelfs.model.Caller;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.ChunkPosition;
@@ -21,7 +23,6 @@ import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.Origin;
 import org.keelfs.namespace.Packs;
-import org.keelfs.namespace.RootDirectory;
 import org.keelfs.namespace.WriteBackCommand;
 import org.keelfs.schema.ChunkRow;
 import org.keelfs.schema.Fragment;
@@ -29,7 +30,6 @@ import org.keelfs.schema.PackForm;
 import org.keelfs.schema.PackRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeRow;
-import org.keelfs.tables.StoredTables;
 
 /** Tables with the files /a and /b. Each has one chunk with replicas. */
 final class PackedTables {

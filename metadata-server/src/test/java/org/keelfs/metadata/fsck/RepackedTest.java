@@ -8,7 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.List;
 import org.junit.jupiter.api.Test;
-import org.keelfs.layout.ChunkChange;
+import org.keelfs.metadata.layout.rules.ChunkChange;
 import org.keelfs.model.ChunkId;
 import org.keelfs.namespace.CloneCommand;
 import org.keelfs.namespace.Packs;

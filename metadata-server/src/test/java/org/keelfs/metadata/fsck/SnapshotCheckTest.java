@@ -11,7 +11,11 @@ import java.util.Objects;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.keelfs.base.Clock;
-import org.keelfs.layout.ChunkChange;
+import org.keelfs.metadata.layout.rules.ChunkChange;
+import org.keelfs.metadata.namespace.RootDirectory;
+import org.keelfs.metadata.tables.Family;
+import org.keelfs.metadata.tables.MemoryKeys;
+import org.keelfs.metadata.tables.StoredTables;
 import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
@@ -25,7 +29,6 @@ import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.Origin;
 import org.keelfs.namespace.Removals;
-import org.keelfs.namespace.RootDirectory;
 import org.keelfs.namespace.SetAttributesCommand;
 import org.keelfs.namespace.WriteBackCommand;
 import org.keelfs.schema.ChunkRow;
@@ -33,9 +36,6 @@ import org.keelfs.schema.Counter;
 import org.keelfs.schema.SnapshotRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeRow;
-import org.keelfs.tables.Family;
-import org.keelfs.tables.MemoryKeys;
-import org.keelfs.tables.StoredTables;
 
 /** The check of tables in which snapshots have the chunk of /file. */
 final class SnapshotCheckTest {

@@ -14,8 +14,11 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.keelfs.base.Clock;
 import org.keelfs.base.FsException;
-import org.keelfs.layout.ChunkChange;
 import org.keelfs.metadata.fsck.Finding.Kind;
+import org.keelfs.metadata.layout.rules.ChunkChange;
+import org.keelfs.metadata.namespace.RootDirectory;
+import org.keelfs.metadata.namespace.VolumeRemovals;
+import org.keelfs.metadata.tables.StoredTables;
 import org.keelfs.model.Caller;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.FileType;
@@ -35,11 +38,9 @@ import org.keelfs.namespace.Orphans;
 import org.keelfs.namespace.PinCommand;
 import org.keelfs.namespace.Removals;
 import org.keelfs.namespace.RenameCommand;
-import org.keelfs.namespace.RootDirectory;
 import org.keelfs.namespace.RowRepair;
 import org.keelfs.namespace.SetAttributesCommand;
 import org.keelfs.namespace.UnlinkCommand;
-import org.keelfs.namespace.VolumeRemovals;
 import org.keelfs.namespace.WriteBackCommand;
 import org.keelfs.schema.ChunkRow;
 import org.keelfs.schema.Counter;
@@ -49,7 +50,6 @@ import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.SessionRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeRow;
-import org.keelfs.tables.StoredTables;
 
 /** Each test damages the tables, and the check has to find exactly that. */
 final class TableCheckTest {

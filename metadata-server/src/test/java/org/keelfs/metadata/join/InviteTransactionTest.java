@@ -11,11 +11,11 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.metadata.tables.StoredTables;
 import org.keelfs.schema.InvitationRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
-import org.keelfs.tables.StoredTables;
 import org.keelfs.wire.proto.MetadataProto.InviteRequest;
 
 /** The rows of invitations. */

@@ -3,6 +3,10 @@ package org.keelfs.metadata.nodes;
 import java.util.Objects;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.metadata.tables.Family;
+import org.keelfs.metadata.tables.KeySpace;
+import org.keelfs.metadata.tables.MemoryKeys;
+import org.keelfs.metadata.tables.StoredTables;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.ErasureCode;
 import org.keelfs.model.InodeId;
@@ -13,10 +17,6 @@ import org.keelfs.schema.Fragment;
 import org.keelfs.schema.PackForm;
 import org.keelfs.schema.PackRow;
 import org.keelfs.schema.Tables;
-import org.keelfs.tables.Family;
-import org.keelfs.tables.KeySpace;
-import org.keelfs.tables.MemoryKeys;
-import org.keelfs.tables.StoredTables;
 
 /** Tables in memory that count the rows which are read and written. */
 public final class CountedTables implements KeySpace {

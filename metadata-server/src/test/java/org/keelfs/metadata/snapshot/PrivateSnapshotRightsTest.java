@@ -8,6 +8,7 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.metadata.tables.StoredTables;
 import org.keelfs.metadata.transaction.CreateVolumeTransaction;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.schema.MemberRow;
@@ -16,7 +17,6 @@ import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeOwner;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
-import org.keelfs.tables.StoredTables;
 
 /** The rights to manage and to list the snapshots of a private volume. */
 final class PrivateSnapshotRightsTest {

@@ -16,6 +16,7 @@ import java.util.function.Function;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.metadata.tables.StoredTables;
 import org.keelfs.metadata.transaction.RaiseFormatTransaction;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.FileType;
@@ -30,7 +31,6 @@ import org.keelfs.schema.GarbageRow;
 import org.keelfs.schema.MetadataFormat;
 import org.keelfs.schema.Tables;
 import org.keelfs.schema.XattrRow;
-import org.keelfs.tables.StoredTables;
 
 /** Random changes and reads on RocksDB, many in one record, and the same in memory. */
 class RocksStoreTest {

@@ -4,8 +4,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.keelfs.metadata.tables.StoredTables;
 import org.keelfs.schema.RevocationRow;
-import org.keelfs.tables.StoredTables;
 
 final class RevokeTransactionTest {
     @Test

@@ -2,9 +2,9 @@ package org.keelfs.it.sim.mutant;
 
 import org.jspecify.annotations.Nullable;
 import org.keelfs.it.sim.SimRules;
-import org.keelfs.layout.ChunkChange;
-import org.keelfs.layout.LayoutDecision;
-import org.keelfs.layout.LayoutRules;
+import org.keelfs.metadata.layout.rules.ChunkChange;
+import org.keelfs.metadata.layout.rules.LayoutDecision;
+import org.keelfs.metadata.layout.rules.LayoutRules;
 import org.keelfs.register.ChunkSession;
 import org.keelfs.register.RoundTimes;
 import org.keelfs.register.SharedWriteRound;

@@ -3,7 +3,7 @@ package org.keelfs.it.sim.mutant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.it.sim.SimRules;
-import org.keelfs.layout.ChunkChange;
+import org.keelfs.metadata.layout.rules.ChunkChange;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.register.SealPlan;

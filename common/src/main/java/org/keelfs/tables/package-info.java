@@ -1,5 +1,0 @@
-/** The tables of the namespace as keys and values, in memory or in a store. */
-@NullMarked
-package org.keelfs.tables;
-
-import org.jspecify.annotations.NullMarked;

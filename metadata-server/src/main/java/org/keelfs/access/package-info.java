@@ -1,8 +1,0 @@
-/**
- * The server's checks of rights and quotas for the commands of a session. They have no I/O, clock
- * or thread.
- */
-@NullMarked
-package org.keelfs.access;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,7 +1,0 @@
-/** State machines that decide which session uses a chunk in which epoch, and who seals it. */
-@CheckReturnValue
-@NullMarked
-package org.keelfs.layout;
-
-import com.google.errorprone.annotations.CheckReturnValue;
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,98 @@
+package org.keelfs.metadata.access;
+
+import java.util.List;
+import org.keelfs.base.Errno;
+import org.keelfs.model.Attributes;
+import org.keelfs.model.SessionRights;
+import org.keelfs.model.VolumeRole;
+import org.keelfs.namespace.InodeEdit;
+import org.keelfs.namespace.Modes;
+import org.keelfs.namespace.NamespaceReads;
+import org.keelfs.namespace.Permissions;
+import org.keelfs.namespace.Xattrs;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.NamespaceTables;
+import org.keelfs.schema.XattrRow;
+
+/**
+ * Whether modes and ACLs allow something to one of the ids of a session (DESIGN, "Rights"). The
+ * server sees no open files. So, as in NFS, an owner may do everything, and the right to write or
+ * execute a file includes the right to read it (RFC 1813, section 4.4).
+ */
+public final class SessionPermissions {
+    /** What a session wants to do with an inode. */
+    public enum Use {
+        /** Get its attributes. */
+        STAT,
+        /** Look names up in a directory. */
+        SEARCH,
+        /** Read a file, list a directory, or get attributes of the namespace "user". */
+        READ,
+        /** Change the contents of a file, or hold the delegation of a directory. */
+        WRITE
+    }
+
+    private static final int ALL = Modes.READ | Modes.WRITE | Modes.EXECUTE;
+
+    private SessionPermissions() {}
+
+    public static boolean allows(
+            NamespaceTables tables, SessionRights rights, InodeRow row, Use use) {
+        if (use == Use.WRITE && row.id().isInSnapshot()) {
+            return false;
+        }
+        if (!rights.isLimited()) {
+            return true;
+        }
+        return switch (use) {
+            case STAT -> true;
+            case SEARCH -> has(tables, rights, row, Modes.EXECUTE);
+            case READ ->
+                    has(tables, rights, row, Modes.READ)
+                            || (!row.isDirectory()
+                                    && (has(tables, rights, row, Modes.WRITE)
+                                            || has(tables, rights, row, Modes.EXECUTE)));
+            case WRITE ->
+                    rights.role() == VolumeRole.WRITER
+                            && !row.hasFlag(InodeEdit.IMMUTABLE)
+                            && has(tables, rights, row, row.isDirectory() ? ALL : Modes.WRITE);
+        };
+    }
+
+    /** The errno for a use that is not allowed. */
+    public static Errno refusal(SessionRights rights, Use use) {
+        return use == Use.WRITE && rights.role() == VolumeRole.READER ? Errno.EROFS : Errno.EACCES;
+    }
+
+    /** The extended attributes that the session may see. */
+    public static List<XattrRow> xattrs(
+            NamespaceTables tables, SessionRights rights, InodeRow row) {
+        List<XattrRow> all = NamespaceReads.xattrs(tables, row);
+        if (all.isEmpty() || !rights.isLimited()) {
+            return all;
+        }
+        boolean reads = allows(tables, rights, row, Use.READ);
+        return all.stream()
+                .filter(xattr -> Xattrs.isShownWithoutCapability(xattr.name(), reads))
+                .toList();
+    }
+
+    /**
+     * @param mask of access(2)
+     */
+    static boolean has(NamespaceTables tables, SessionRights rights, InodeRow row, int mask) {
+        Attributes inode = row.attributes();
+        if (rights.hasUid(inode.uid())) {
+            return true;
+        }
+        boolean listed = row.hasXattrBit(InodeRow.ACCESS_ACL) && (inode.mode() & 0070) != 0;
+        // A host may act as a user without any group. A person is always in her groups.
+        if (!rights.isPerson() && (inode.mode() & mask) == mask) {
+            return true;
+        }
+        if (listed) {
+            return Permissions.accessAcl(tables, row).allows(rights, inode.gid(), mask);
+        }
+        return ((rights.hasGid(inode.gid()) ? inode.mode() >> 3 : inode.mode()) & mask) == mask;
+    }
+}

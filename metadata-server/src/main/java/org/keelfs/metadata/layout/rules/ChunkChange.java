@@ -1,0 +1,443 @@
+package org.keelfs.metadata.layout.rules;
+
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.metadata.namespace.Copies;
+import org.keelfs.model.ChunkId;
+import org.keelfs.model.ChunkPosition;
+import org.keelfs.model.FileSize;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.ReplicaSet;
+import org.keelfs.model.SessionId;
+import org.keelfs.namespace.Chunks;
+import org.keelfs.namespace.EarlyChunks;
+import org.keelfs.namespace.Evicted;
+import org.keelfs.namespace.InodeEdit;
+import org.keelfs.namespace.Packs;
+import org.keelfs.namespace.Suspensions;
+import org.keelfs.register.WholeChunk;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.GarbageRow;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.PackRow;
+import org.keelfs.schema.PackedChunkRow;
+import org.keelfs.schema.Tables;
+
+/** One change of a chunk in the tables, at its position in the metadata log. */
+public sealed interface ChunkChange {
+    /** Returns the chunk as it is now, or null when the change came too late. */
+    @Nullable ChunkRow apply(Tables tables);
+
+    /**
+     * A chunk for a position that has none. The writer may have yet to create the file ({@link
+     * EarlyChunks}).
+     *
+     * @param epoch its first epoch, in which it is OPEN unless it is SHARED
+     * @param writer holder of WRITE, or {@link ChunkRow#SHARED}
+     * @param wrappedKey not to be changed
+     */
+    record Create(
+            InodeId inode,
+            long index,
+            long epoch,
+            long writer,
+            byte[] wrappedKey,
+            ReplicaSet replicas)
+            implements ChunkChange {
+        @Override
+        public @Nullable ChunkRow apply(Tables tables) {
+            InodeRow file = tables.inode(inode);
+            boolean exists =
+                    file != null
+                            || (writer != ChunkRow.SHARED
+                                    && EarlyChunks.areAllowed(
+                                            tables, new SessionId(writer), inode));
+            if (!exists || tables.chunkAt(inode, index) != null) {
+                return null;
+            }
+            ChunkId id = new ChunkId(tables.draw(Counter.CHUNK));
+            ChunkRow row = ChunkRow.created(id, inode, index, epoch, wrappedKey, replicas, writer);
+            if (row.isShared()) {
+                row = row.withEpoch(epoch); // The rounds of R8 count only sealed replicas.
+            }
+            Chunks.add(tables, row);
+            if (file == null) {
+                tables.putPin(inode, new SessionId(writer));
+            } else {
+                beforeWrites(tables, file, row);
+            }
+            return row;
+        }
+    }
+
+    /**
+     * Replaces a frozen chunk of a file with a copy.
+     *
+     * @param frozen the chunk that is there
+     * @param created first epoch of the copy, in which nobody writes
+     * @param epoch its epoch, in which it is to be sealed
+     * @param writer holder of WRITE
+     */
+    record Copy(InodeId inode, long index, ChunkId frozen, long created, long epoch, long writer)
+            implements ChunkChange {
+        @Override
+        public @Nullable ChunkRow apply(Tables tables) {
+            InodeRow file = tables.inode(inode);
+            ChunkRow origin = tables.chunk(frozen);
+            boolean there = frozen.equals(tables.chunkAt(inode, index));
+            if (file == null || origin == null || !there) {
+                return null;
+            }
+            if (!origin.isFrozen()) {
+                if (!origin.isFreezable() || !tables.snapshots().shares(inode, index)) {
+                    return null;
+                }
+                // The second reference is the snapshot's. It comes when the position is saved.
+                origin = origin.frozen();
+                tables.putChunk(origin.withReferences(1));
+            }
+            ChunkId id = new ChunkId(tables.draw(Counter.CHUNK));
+            ChunkRow row = origin.copy(id, inode, index, created, epoch, writer);
+            Copies.put(tables, row);
+            beforeWrites(tables, file, row);
+            return row;
+        }
+    }
+
+    /**
+     * Replaces a packed chunk of a file with an empty chunk over its pack.
+     *
+     * @param epoch its first epoch, in which it is to be sealed
+     * @param writer holder of WRITE, or {@link ChunkRow#SHARED}
+     */
+    record OverPack(ChunkPosition at, ChunkId packed, long epoch, long writer, ReplicaSet replicas)
+            implements ChunkChange {
+        @Override
+        public @Nullable ChunkRow apply(Tables tables) {
+            InodeRow file = tables.inode(at.inode());
+            PackedChunkRow below = tables.packs().packed(packed);
+            if (file == null
+                    || below == null
+                    || !packed.equals(tables.chunkAt(at.inode(), at.index()))) {
+                return null;
+            }
+            var id = new ChunkId(tables.draw(Counter.CHUNK));
+            ChunkRow row =
+                    ChunkRow.over(
+                            Packs.packOrThrow(tables, below.pack()),
+                            id,
+                            at,
+                            epoch,
+                            replicas,
+                            writer);
+            Chunks.addOver(tables, below, row);
+            beforeWrites(tables, file, row);
+            return row;
+        }
+    }
+
+    /**
+     * A fresh epoch. Refused for a writer while the chunk is frozen.
+     *
+     * @param inode the file of the request; a writer's chunk belongs to this file alone
+     * @param index its position there
+     * @param expectedEpoch the epoch that ends; the change is refused if the chunk has another one
+     * @param writer holder of WRITE, {@link ChunkRow#SHARED}, or 0 for the readers
+     */
+    record Draw(
+            ChunkId chunk, InodeId inode, long index, long expectedEpoch, long epoch, long writer)
+            implements ChunkChange {
+        @Override
+        public @Nullable ChunkRow apply(Tables tables) {
+            ChunkRow row = inEpoch(tables, chunk, inode, index, expectedEpoch);
+            if (row == null || (writer != 0 && isFrozen(tables, row, inode, index))) {
+                return null;
+            }
+            ChunkRow fresh = row.withEpoch(epoch).withLastWriter(writer);
+            if (Evicted.couldReach(tables, row)) {
+                fresh = fresh.withExposed();
+            }
+            tables.putChunk(fresh);
+            InodeRow file = tables.inode(row.inode());
+            if (writer != 0 && file != null) {
+                beforeWrites(tables, file, fresh);
+            }
+            return fresh;
+        }
+    }
+
+    /**
+     * The next writer goes on in the epoch of the last writer, which left all replicas whole (R2).
+     *
+     * @param inode the file of the request; the chunk belongs to this file alone
+     * @param index its position there
+     */
+    record TakeOver(ChunkId chunk, InodeId inode, long index, long epoch, long writer)
+            implements ChunkChange {
+        @Override
+        public @Nullable ChunkRow apply(Tables tables) {
+            ChunkRow known = inEpoch(tables, chunk, inode, index, epoch);
+            if (known == null || !known.isFreezable() || isFrozen(tables, known, inode, index)) {
+                return null;
+            }
+            ChunkRow row = known.takenOver(writer);
+            tables.putChunk(row);
+            InodeRow file = tables.inode(inode);
+            if (file != null) {
+                raiseTrimBound(tables, Suspensions.stamp(tables, file, true), index);
+            }
+            return row;
+        }
+    }
+
+    /**
+     * A writer returned its lease, and every replica has everything. So its epoch is the readers'
+     * from now on (R2).
+     *
+     * @param trusted false: the writer may still use its capability. So the epoch gets no other
+     *     writer, and is not frozen. Its digest is no hint: it could bring one replica to that
+     *     digest later
+     */
+    record HandOver(WholeChunk whole, long writer, boolean trusted) implements ChunkChange {
+        @Override
+        public @Nullable ChunkRow apply(Tables tables) {
+            ChunkRow row = tables.chunk(whole.chunk());
+            if (row == null
+                    || !row.opened()
+                    || row.epoch() != whole.epoch()
+                    || row.lastWriter() != writer) {
+                return null;
+            }
+            ChunkRow next =
+                    trusted ? row.handedOver(whole.digest()) : row.withExposed().handedOver(null);
+            tables.putChunk(next);
+            return next;
+        }
+    }
+
+    /**
+     * A writer returned its lease, and the nodes hold nothing beyond the end of the file. So the
+     * next writer has nothing to erase before it extends the file. Changes no chunk.
+     *
+     * <p>Only if the last chunk was handed over: the next writer then draws an epoch, which raises
+     * the bound again before any byte is stored. The same writer could go on in its own epoch.
+     */
+    record Trimmed(InodeId inode) implements ChunkChange {
+        @Override
+        public @Nullable ChunkRow apply(Tables tables) {
+            InodeRow file = tables.inode(inode);
+            if (file != null && file.trimBound() != 0 && isHandedOver(tables, file)) {
+                var _ = InodeEdit.of(file).trimBound(0).putUnseen(tables);
+            }
+            return null;
+        }
+
+        private static boolean isHandedOver(Tables tables, InodeRow file) {
+            int chunkBytes = Chunks.chunkBytes(tables, file);
+            long index = file.attributes().size() / chunkBytes;
+            ChunkId id = tables.chunkAt(file.id(), index);
+            ChunkRow last = id == null ? null : tables.chunk(id);
+            boolean reachesFurther = file.trimBound() > FileSize.chunkEnd(index, chunkBytes);
+            return !reachesFurther && last != null && last.lastWriter() == 0;
+        }
+    }
+
+    /** A session gives a spare chunk back ({@link EarlyChunks#discard}). */
+    record Discard(SessionId session, InodeId inode, byte[] wrappedKey) implements ChunkChange {
+        @Override
+        public @Nullable ChunkRow apply(Tables tables) {
+            EarlyChunks.discard(tables, session, inode, wrappedKey);
+            return null;
+        }
+    }
+
+    /** The sealer says that the chunk is OPEN in this epoch. */
+    record Open(ChunkId chunk, long epoch) implements ChunkChange {
+        @Override
+        public @Nullable ChunkRow apply(Tables tables) {
+            ChunkRow row = tables.chunk(chunk);
+            if (row == null || row.epoch() != epoch) {
+                return null;
+            }
+            if (!row.opened()) {
+                Copies.opened(tables, row);
+            }
+            return tables.chunk(chunk);
+        }
+    }
+
+    /**
+     * A fresh epoch for a chunk that an evicted session could still reach, before a majority of its
+     * replicas promises it (rule R11). The chunk is not OPEN in it.
+     */
+    record Fence(ChunkId chunk, long epoch) implements ChunkChange {
+        @Override
+        public @Nullable ChunkRow apply(Tables tables) {
+            ChunkRow row = tables.chunk(chunk);
+            if (row == null || row.epoch() >= epoch) {
+                return null;
+            }
+            ChunkRow fresh = row.withEpoch(epoch).withLastWriter(0).withExposed();
+            tables.putChunk(fresh);
+            return fresh;
+        }
+    }
+
+    /**
+     * A majority has promised the epoch of a fence. A chunk that is garbage by now may be dropped
+     * under that epoch.
+     */
+    record Fenced(ChunkId chunk, long epoch) implements ChunkChange {
+        @Override
+        public @Nullable ChunkRow apply(Tables tables) {
+            GarbageRow garbage = tables.garbage(chunk);
+            if (garbage != null && garbage.fencedEpoch() == 0) {
+                tables.putGarbage(garbage.withFence(epoch));
+            }
+            ChunkRow row = tables.chunk(chunk);
+            if (row == null || row.epoch() != epoch) {
+                return null;
+            }
+            tables.putChunk(row.withFence());
+            return row.withFence();
+        }
+    }
+
+    /**
+     * The commit of a change of the replica set (R9). Refused unless the epoch is still the chunk's
+     * current one and the old set is in effect. Refused also while a copy of the chunk is not OPEN,
+     * or the chunk itself is such a copy, and if a new member has the certificate of another one.
+     *
+     * @param sealed in the epoch, on the new set
+     */
+    record ChangeReplicas(WholeChunk sealed, ReplicaSet from, ReplicaSet to)
+            implements ChunkChange {
+        @Override
+        public @Nullable ChunkRow apply(Tables tables) {
+            ChunkRow row = tables.chunk(sealed.chunk());
+            if (row == null
+                    || row.epoch() != sealed.epoch()
+                    || !row.replicas().equals(from)
+                    || !row.isMovable()
+                    || !CertificateRule.allows(tables, from.nodes(), to.nodes())) {
+                return null;
+            }
+            ChunkRow changed = row.withReplicas(to).handedOver(sealed.digest());
+            tables.putChunk(changed);
+            return changed;
+        }
+    }
+
+    /**
+     * The replicas of a restored row were searched. The nodes may have promised later epochs than
+     * the row knows, and may hold bytes beyond the end of the file.
+     *
+     * @param at the replica set from now on; null: the chunk is missing
+     * @param epoch a fresh one
+     */
+    record Searched(ChunkId chunk, @Nullable ReplicaSet at, long epoch) implements ChunkChange {
+        @Override
+        public @Nullable ChunkRow apply(Tables tables) {
+            ChunkRow row = tables.chunk(chunk);
+            if (row == null) {
+                return null;
+            }
+            tables.putMissing(chunk, at == null);
+            if (at == null) {
+                return row;
+            }
+            ChunkRow known = Evicted.couldReach(tables, row) ? row.withExposed() : row;
+            ChunkRow found = known.foundAt(at, Math.max(epoch, row.epoch()));
+            tables.putChunk(found);
+            InodeRow file = tables.inode(row.inode());
+            if (file != null && !row.isFrozen()) {
+                raiseTrimBound(tables, file, row.index());
+            }
+            return found;
+        }
+    }
+
+    /** The fragments of a restored pack are at these places now. Changes no chunk. */
+    record FragmentsFound(PackRow found) implements ChunkChange {
+        @Override
+        public @Nullable ChunkRow apply(Tables tables) {
+            if (tables.packs().pack(found.id()) instanceof PackRow row) {
+                putFound(tables, row.withFragments(found.fragments()));
+            }
+            return null;
+        }
+    }
+
+    /**
+     * The chunk of a restored row was packed since the copy.
+     *
+     * @param pack its row, in case the tables lack it
+     * @param copies of the chunk that the tables show as not OPEN. They were opened or deleted
+     *     before the packing, and are missing until they are found
+     */
+    record Repacked(ChunkId chunk, PackRow pack, List<ChunkId> copies) implements ChunkChange {
+        @Override
+        public @Nullable ChunkRow apply(Tables tables) {
+            for (ChunkId id : copies) {
+                if (tables.chunk(id) instanceof ChunkRow copy && chunk.equals(copy.origin())) {
+                    Copies.opened(tables, copy);
+                    tables.putMissing(id, true);
+                }
+            }
+            ChunkRow row = tables.chunk(chunk);
+            if (row == null) {
+                return null;
+            }
+            if (tables.packs().pack(pack.id()) == null) {
+                putFound(tables, pack.withReferences(0));
+            }
+            Packs.replace(tables, row, pack.id(), row.inode(), row.index());
+            // The chunk was fenced before it was packed. Reports find the replicas that are left.
+            tables.deleteGarbage(chunk);
+            if (tables.inode(row.inode()) instanceof InodeRow file && !row.isFrozen()) {
+                raiseTrimBound(tables, file, row.index());
+            }
+            return null;
+        }
+    }
+
+    /** The fragments may be garbage since the restore, but no node has got that order. */
+    private static void putFound(Tables tables, PackRow pack) {
+        tables.packs().putPack(pack);
+        pack.fragments().forEach(fragment -> tables.deleteGarbage(fragment.id()));
+    }
+
+    /** The chunk if this is still its epoch, and the file still has the chunk there; else null. */
+    private static @Nullable ChunkRow inEpoch(
+            Tables tables, ChunkId chunk, InodeId inode, long index, long epoch) {
+        ChunkRow row = tables.chunk(chunk);
+        // A chunk that a removal has taken from its position still exists for a while.
+        boolean there = chunk.equals(tables.chunkAt(inode, index));
+        return row != null && there && row.epoch() == epoch ? row : null;
+    }
+
+    private static boolean isFrozen(Tables tables, ChunkRow row, InodeId inode, long index) {
+        return row.isFrozen() || tables.snapshots().shares(inode, index);
+    }
+
+    /**
+     * Writers of a SHARED epoch report nothing. So mounts must not trust the bytes that they kept.
+     */
+    private static void beforeWrites(Tables tables, InodeRow file, ChunkRow chunk) {
+        raiseTrimBound(
+                tables,
+                chunk.isShared()
+                        ? InodeEdit.of(file).put(tables)
+                        : Suspensions.stamp(tables, file, true),
+                chunk.index());
+    }
+
+    /** The writer may store bytes up to the end of the chunk before it tells a size. */
+    static void raiseTrimBound(Tables tables, InodeRow file, long index) {
+        long end = FileSize.chunkEnd(index, Chunks.chunkBytes(tables, file));
+        if (file.trimBound() < end && file.attributes().size() < end) {
+            var _ = InodeEdit.of(file).trimBound(end).putUnseen(tables);
+        }
+    }
+}

@@ -1,0 +1,13 @@
+package org.keelfs.metadata.layout.rules;
+
+import org.keelfs.model.ChunkId;
+import org.keelfs.schema.Fragment;
+
+/**
+ * A fragment that is being rebuilt under a new id. It exists only in the leader's memory.
+ *
+ * @param index of the fragment in its pack
+ * @param old the id in the pack's row when the rebuild began
+ * @param fresh its successor, without a hash
+ */
+public record FragmentSwap(long pack, int index, ChunkId old, Fragment fresh) {}

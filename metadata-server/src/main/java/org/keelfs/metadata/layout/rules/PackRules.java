@@ -1,0 +1,172 @@
+package org.keelfs.metadata.layout.rules;
+
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.metadata.access.SessionPermissions;
+import org.keelfs.model.ChunkId;
+import org.keelfs.model.ChunkPosition;
+import org.keelfs.model.FileSize;
+import org.keelfs.model.SessionRights;
+import org.keelfs.namespace.Chunks;
+import org.keelfs.namespace.InodeEdit;
+import org.keelfs.namespace.Packs;
+import org.keelfs.namespace.Restores;
+import org.keelfs.schema.ChunkRow;
+import org.keelfs.schema.Counter;
+import org.keelfs.schema.InodeRow;
+import org.keelfs.schema.PackedChunkRow;
+import org.keelfs.schema.PersonRow;
+import org.keelfs.schema.SnapshotRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.VolumeOwner;
+import org.keelfs.schema.VolumeRow;
+
+/**
+ * Decides when a pack may take the place of a chunk (DESIGN, "Packs"). Pure.
+ *
+ * <p>A layout with the use FREEZE ends all writes in its epoch. So the chunk is as its packer has
+ * read it while this epoch is current.
+ */
+public class PackRules {
+    /**
+     * Throws unless the session may put a pack at this position now. EAGAIN: the chunk has changed,
+     * or moves.
+     *
+     * @param chunk that is to be replaced; null: the position has to be empty
+     */
+    public final void require(
+            Tables tables,
+            SessionRights rights,
+            ChunkPosition at,
+            @Nullable ChunkId chunk,
+            long epoch) {
+        requireNoRestore(Restores.isPending(tables));
+        InodeRow file = tables.inode(at.inode());
+        if (file == null) {
+            throw new FsException(Errno.ESTALE, "the file is deleted");
+        }
+        FsException.require(
+                file.attributes().isRegular()
+                        && FileSize.hasChunk(at.index(), Chunks.chunkBytes(tables, file)),
+                Errno.EINVAL,
+                "only chunks of regular files are packed");
+        FsException.require(
+                !file.attributes().isSharedDevice(),
+                Errno.EPERM,
+                "a shared block device is not packed");
+        // The server cannot check the contents, so a packer is a writer.
+        FsException.require(
+                SessionPermissions.allows(tables, rights, file, SessionPermissions.Use.WRITE),
+                Errno.EACCES,
+                "packing needs the right to write the file");
+        FsException.require(
+                !rights.isLimited() || !file.hasFlag(InodeEdit.APPEND_ONLY),
+                Errno.EPERM,
+                "only the role root packs an append-only file");
+        FsException.require(
+                Objects.equals(chunk, tables.chunkAt(at.inode(), at.index())),
+                Errno.EAGAIN,
+                "the chunk was replaced");
+        if (chunk != null) {
+            if (!(tables.chunk(chunk) instanceof ChunkRow row
+                    && isUnchanged(row, epoch)
+                    && row.isMovable())) {
+                throw new FsException(Errno.EAGAIN, "the chunk was written or moved");
+            }
+            FsException.require(
+                    !rights.isLimited()
+                            || (!row.isFrozen()
+                                    && (!isInSnapshot(tables, file.volume(), at, chunk)
+                                            || ownsVolume(tables, rights, file))),
+                    Errno.EPERM,
+                    "only the role root packs a chunk of a clone or a snapshot");
+        }
+    }
+
+    /**
+     * The owner of a private volume may delete its snapshots. So they need no protection from her
+     * packs.
+     */
+    private static boolean ownsVolume(Tables tables, SessionRights rights, InodeRow file) {
+        return rights.isPerson()
+                && tables.volume(file.volume()) instanceof VolumeRow volume
+                && volume.owner() instanceof VolumeOwner owner
+                && tables.people().person(owner.user()) instanceof PersonRow person
+                && person.account().equals(owner.account())
+                && rights.hasUid(person.uid());
+    }
+
+    /** Whether nobody has written the chunk since a reader got it in this epoch, and nobody can. */
+    protected boolean isUnchanged(ChunkRow row, long epoch) {
+        return row.epoch() == epoch && row.isFreezable() && !row.exposed();
+    }
+
+    /**
+     * Puts a pack in its place, or throws and changes nothing.
+     *
+     * @param hashes SHA-256 of each new fragment
+     */
+    public final void commit(Tables tables, PackDraft draft, List<byte[]> hashes) {
+        ChunkPosition at = draft.at();
+        ChunkId chunk = draft.chunk();
+        long pack = draft.pack().id();
+        require(tables, draft.rights(), at, chunk, draft.epoch());
+        if (draft.exists()) {
+            FsException.require(
+                    tables.packs().pack(pack) != null, Errno.EAGAIN, "the equal pack was deleted");
+        } else {
+            tables.packs().putPack(draft.pack().withHashes(hashes));
+        }
+        // A backup keeps the replicas, because a restore must not show what a limited packer has
+        // made up.
+        boolean staysHeld =
+                chunk != null
+                        && draft.rights().isLimited()
+                        && tables.snapshots().shares(at.inode(), at.index())
+                        && !isInSnapshot(tables, draft.pack().volume(), at, chunk);
+        if (chunk != null && !staysHeld) {
+            Packs.replace(
+                    tables,
+                    Objects.requireNonNull(tables.chunk(chunk)),
+                    pack,
+                    at.inode(),
+                    at.index());
+            return;
+        }
+        Chunks.add(
+                tables,
+                new PackedChunkRow(
+                        new ChunkId(tables.draw(Counter.CHUNK)), pack, 1, at.inode(), at.index()));
+        if (chunk != null) {
+            Chunks.release(tables, chunk);
+            return;
+        }
+        ChunkChange.raiseTrimBound(
+                tables, Objects.requireNonNull(tables.inode(at.inode())), at.index());
+    }
+
+    /** Throws EBUSY while a restore of the metadata is pending. */
+    public static void requireNoRestore(boolean pending) {
+        FsException.require(
+                !pending,
+                Errno.EBUSY,
+                "the metadata is restored: run `keelfs fsck --repair` first");
+    }
+
+    /** Holds of backups do not count: they have nearly all cold files. */
+    private static boolean isInSnapshot(
+            Tables tables, int volume, ChunkPosition at, ChunkId chunk) {
+        return tables.snapshots().shares(at.inode(), at.index())
+                && tables.snapshots().of(volume).reversed().stream()
+                        .filter(SnapshotRow::isVisible)
+                        .anyMatch(
+                                row ->
+                                        chunk.equals(
+                                                tables.chunkAt(
+                                                        at.inode().inSnapshot(row.number()),
+                                                        at.index())));
+    }
+}

@@ -1,0 +1,609 @@
+package org.keelfs.metadata.lease.table;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Invariant;
+import org.keelfs.lease.LeaseMode;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.Leasable;
+import org.keelfs.model.SessionId;
+
+/**
+ * Leases by inode, the queues of waiting requests, and the recalls that these requests cause. Owned
+ * by the lease table.
+ */
+final class LeaseQueues {
+    /*
+     * A request waits in the queues of all its inodes, and one number orders the requests in all
+     * queues. So the oldest request is first in all its queues, and two requests never wait for
+     * each other. Only the first request of a queue causes recalls: a recall for a later one would
+     * take the lease away from the first.
+     *
+     * Two kinds of requests pass the queue, because a session may need them before it can return a
+     * lease. A session that holds WRITE on an inode runs commands on it at once. A command goes
+     * before all others (urgent) when its session must return a WRITE lease that the command needs.
+     * Commands hold no lease, so they never block the others for long.
+     */
+
+    /** A mount returns so many settled files within the tenth of a second until the next tick. */
+    private static final int RECALLED_TOGETHER_MAX = 1_000;
+
+    /** Recalls of that size in one tick: more leases than the server can grant in this time. */
+    private static final int ASKED_TOGETHER_MAX = 16;
+
+    private final LeaseTableConfig config;
+    private final Map<Leasable, LeasedInode> inodes = new LinkedHashMap<>();
+    private final Map<Long, LeaseRequest> requests = new LinkedHashMap<>();
+    private final Map<Long, LeaseRequest> applying = new LinkedHashMap<>();
+    private final ArrayDeque<Leasable> touched = new ArrayDeque<>();
+    private final Contention contention = new Contention();
+    private final LongSupplier lastEpoch;
+
+    private long lastGeneration;
+
+    /** No WRITE lease has ended in doubt since this generation. */
+    private long certainSince;
+
+    private long leaseCount;
+    private long leasesMax;
+
+    /** When leases were last recalled for lack of room. */
+    private OptionalLong crowdedNs = OptionalLong.empty();
+
+    /** Sessions may still reclaim leases. A request passes only by a lease of its own session. */
+    private boolean grace;
+
+    LeaseQueues(LeaseTableConfig config, long generationFloor, LongSupplier lastEpoch) {
+        this.config = config;
+        this.leasesMax = config.leasesMax();
+        this.lastEpoch = lastEpoch;
+        this.lastGeneration = generationFloor;
+        this.certainSince = generationFloor + 1;
+    }
+
+    void beginGrace() {
+        grace = true;
+    }
+
+    void endGrace() {
+        grace = false;
+        touched.addAll(inodes.keySet());
+    }
+
+    boolean isGrace() {
+        return grace;
+    }
+
+    long leaseCount() {
+        return leaseCount;
+    }
+
+    long leasesMax() {
+        return leasesMax;
+    }
+
+    OptionalLong crowdedNs() {
+        return crowdedNs;
+    }
+
+    void setLeasesMax(long count) {
+        leasesMax = count;
+    }
+
+    /** A quarter above the number at which leases are recalled; half while they are reclaimed. */
+    boolean isFull() {
+        return leaseCount - leasesMax > leasesMax / (grace ? 2 : 4);
+    }
+
+    long certainSince() {
+        return certainSince;
+    }
+
+    int waitingCount() {
+        return requests.size();
+    }
+
+    /**
+     * The sessions that a waiting session waits for, by inode: holders of leases, and sessions that
+     * came first.
+     */
+    Map<InodeId, Set<SessionId>> blockers(LeaseSession waiting) {
+        var blockers = new LinkedHashMap<InodeId, Set<SessionId>>();
+        for (LeaseRequest request : requests.values()) {
+            if (!request.session.id.equals(waiting.id)) {
+                continue;
+            }
+            for (LeaseNeed need : request.needs) {
+                Set<SessionId> others = inode(need.inode()).blockers(request, need.kind());
+                if (!others.isEmpty()) {
+                    blockers.put(need.inode(), others);
+                }
+            }
+        }
+        return blockers;
+    }
+
+    /** Grants the request now, or puts it into the queues. */
+    void enter(LeaseRequest request, long nowNs, LeaseEffects out) {
+        request.session.onUse(request.needs);
+        if (passesAtOnce(request)) {
+            grant(request, nowNs, out);
+        } else {
+            Invariant.check(
+                    requests.put(request.token, request) == null, "a request token is in use");
+            if (request.needs.stream().anyMatch(request.session::makesUrgent)) {
+                request.makeUrgent();
+            }
+            for (LeaseNeed need : request.needs) {
+                inode(need.inode()).enqueue(request);
+            }
+        }
+        touchAll(request);
+    }
+
+    void leave(long token) {
+        LeaseRequest request = requests.remove(token);
+        if (request != null) {
+            dequeue(request);
+            touchAll(request);
+        }
+    }
+
+    void applied(long token) {
+        LeaseRequest request = applying.remove(token);
+        Invariant.check(request != null, "a command ended that was not granted");
+        if (request != null) {
+            for (LeaseNeed need : request.needs) {
+                inode(need.inode()).applying.remove(request.session);
+            }
+            touchAll(request);
+        }
+    }
+
+    /**
+     * Grants a lease above all limits, and before all waiting requests. Null when another session
+     * has a conflicting one.
+     */
+    @Nullable HeldLease grantAtOnce(LeaseSession session, Leasable id, LeaseMode mode) {
+        for (HeldLease lease : inode(id).holders) {
+            if (!lease.session.id.equals(session.id) && !lease.mode.isCompatible(mode)) {
+                return null;
+            }
+        }
+        return hold(session, id, mode);
+    }
+
+    @Nullable HeldLease tryGrant(LeaseSession session, Leasable id, LeaseMode mode) {
+        LeasedInode inode = inodes.get(id);
+        HeldLease own = inode == null ? null : inode.of(session);
+        if (inode != null
+                && own != null
+                && own.recallKeep == null
+                && inode.ownLeaseSuffices(session, kindOf(mode))) {
+            return own;
+        }
+        boolean room = session.leases.size() < config.leasesPerSessionMax();
+        return room && isFree(inode, session, kindOf(mode)) ? hold(session, id, mode) : null;
+    }
+
+    /** Grants WRITE on a new inode of the session. Null when another session has a lease on it. */
+    @Nullable HeldLease grantMade(LeaseSession session, InodeId id, long nowNs, LeaseEffects out) {
+        HeldLease made = grantAtOnce(session, id, LeaseMode.WRITE);
+        touch(id);
+        recallOverflow(session, nowNs, out);
+        return made;
+    }
+
+    /** Takes a lease back. Returns what the session keeps: READ under a new generation, or null. */
+    @Nullable HeldLease giveBack(HeldLease lease, LeaseReturn how) {
+        lease.session.recalled.remove(lease.object);
+        touch(lease.object);
+        if (how.inDoubt()) {
+            certainSince = lastGeneration + 1;
+        }
+        if (how.keep() != LeaseMode.READ) {
+            drop(lease);
+            return null;
+        }
+        lease.mode = LeaseMode.READ;
+        lease.generation = ++lastGeneration;
+        lease.recallKeep = null;
+        return lease;
+    }
+
+    List<SessionId> against(SessionId session, InodeId id, LeaseMode mode) {
+        LeasedInode inode = inodes.get(id);
+        return inode == null
+                ? List.of()
+                : inode.holders.stream()
+                        .filter(
+                                lease ->
+                                        !lease.session.id.equals(session)
+                                                && !lease.mode.isCompatible(mode))
+                        .map(lease -> lease.session.id)
+                        .toList();
+    }
+
+    /** The lease on the file locks of an inode, or null. */
+    @Nullable HeldLease onLocksOf(InodeId id) {
+        LeasedInode locks = inodes.get(new Leasable.Locks(id));
+        return locks == null || locks.holders.isEmpty() ? null : locks.holders.getFirst();
+    }
+
+    /** Ends a lease on file locks. No request waits for such a lease. */
+    void dropLocks(HeldLease lease) {
+        drop(lease);
+        maybeForget(lease.object);
+    }
+
+    void dropAll(LeaseSession session) {
+        List.copyOf(session.leases.values()).forEach(this::breakLease);
+    }
+
+    /** Ends a lease without its return. Writes under it are in doubt. */
+    private void breakLease(HeldLease lease) {
+        if (lease.mode != LeaseMode.READ && lease.object instanceof InodeId) {
+            certainSince = lastGeneration + 1;
+        }
+        drop(lease);
+        touch(lease.object);
+    }
+
+    boolean isContended(InodeId id, long nowNs) {
+        return contention.isContended(id, nowNs);
+    }
+
+    void refuseAll(LeaseSession session, LeaseEffects out) {
+        List<LeaseRequest> own =
+                requests.values().stream().filter(r -> r.session.id.equals(session.id)).toList();
+        for (LeaseRequest request : own) {
+            requests.remove(request.token);
+            dequeue(request);
+            touchAll(request);
+            refuse(session, request.token, out);
+        }
+    }
+
+    static void refuse(LeaseSession session, long token, LeaseEffects out) {
+        if (session.isOver()) {
+            out.refused(token);
+        } else {
+            out.interrupted(token);
+        }
+    }
+
+    /** The session is suspended. Only the leases that a request still waits for are broken. */
+    void cancelRecalls(LeaseSession session) {
+        for (HeldLease lease : session.recalled.values()) {
+            lease.recallKeep = null;
+            touch(lease.object);
+        }
+        session.recalled.clear();
+    }
+
+    void invariants() {
+        long count = 0;
+        for (LeasedInode inode : inodes.values()) {
+            count += inode.holders.size();
+            inode.invariants();
+            if (!inode.queue.isEmpty() && !grace) {
+                checkHeadIsServed(inode);
+            }
+        }
+        Invariant.check(count == leaseCount, "%d leases counted as %d", count, leaseCount);
+    }
+
+    /**
+     * No request is forgotten: the first one of a queue waits for a recall, or for its turn in
+     * another queue.
+     */
+    private void checkHeadIsServed(LeasedInode inode) {
+        LeaseRequest head = inode.queue.firstEntry().getValue();
+        boolean waits = false;
+        for (LeaseNeed need : head.needs) {
+            LeasedInode other = inode(need.inode());
+            waits |= !isReady(head, need);
+            if (other.queue.firstEntry().getValue().token == head.token) {
+                for (HeldLease lease : other.holders) {
+                    boolean asked = lease.recallKeep != null || lease.session.evicting;
+                    Invariant.check(
+                            !lease.conflicts(head.session, need.kind()) || asked,
+                            "a conflicting lease on %s is not recalled",
+                            lease.object);
+                }
+            }
+        }
+        Invariant.check(waits, "a request that could go on waits");
+    }
+
+    // ---- granting ----
+
+    private boolean passesAtOnce(LeaseRequest request) {
+        for (LeaseNeed need : request.needs) {
+            LeasedInode inode = inodes.get(need.inode());
+            boolean own = inode != null && inode.ownLeaseSuffices(request.session, need.kind());
+            if (!own && !isFree(inode, request.session, need.kind())) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    private boolean isFree(@Nullable LeasedInode inode, LeaseSession session, LeaseNeed.Kind kind) {
+        return !grace
+                && (inode == null || (inode.queue.isEmpty() && !inode.hasConflict(session, kind)));
+    }
+
+    private boolean isReady(LeaseRequest request, LeaseNeed need) {
+        LeasedInode inode = inode(need.inode());
+        if (inode.ownLeaseSuffices(request.session, need.kind())) {
+            return true;
+        }
+        return !grace
+                && inode.queue.firstEntry().getValue().token == request.token
+                && !inode.hasConflict(request.session, need.kind());
+    }
+
+    /** Makes {@link #settle} look at the queue of this inode again. */
+    void touch(Leasable id) {
+        touched.add(id);
+    }
+
+    private void touchAll(LeaseRequest request) {
+        request.needs.forEach(need -> touch(need.inode()));
+    }
+
+    /**
+     * Grants all requests that can continue, and recalls leases for the first one of each queue.
+     */
+    void settle(long nowNs, LeaseEffects out) {
+        while (!touched.isEmpty()) {
+            Leasable id = touched.removeFirst();
+            LeasedInode inode = inodes.get(id);
+            LeaseRequest done = inode == null ? null : firstReady(inode);
+            if (done != null) {
+                requests.remove(done.token);
+                dequeue(done);
+                grant(done, nowNs, out);
+                touchAll(done);
+            } else if (inode != null) {
+                recallForHead(inode, nowNs, out);
+                maybeForget(id);
+            }
+        }
+    }
+
+    /** The first request whose needs are all met, or null. */
+    private @Nullable LeaseRequest firstReady(LeasedInode inode) {
+        for (LeaseRequest request : inode.queue.values()) {
+            if (isReady(request)) {
+                return request;
+            }
+        }
+        return null;
+    }
+
+    /** Goes once round the needs, from the one that was not met the last time. */
+    private boolean isReady(LeaseRequest request) {
+        int count = request.needs.size();
+        for (int i = 0; i < count; i++) {
+            int at = (request.unmet + i) % count;
+            if (!isReady(request, request.needs.get(at))) {
+                request.unmet = at;
+                return false;
+            }
+        }
+        return true;
+    }
+
+    private void grant(LeaseRequest request, long nowNs, LeaseEffects out) {
+        if (request.session.isAt(Suspension.Stage.SUSPENDED)) {
+            request.session.suspension.stage = Suspension.Stage.RESUMING;
+            request.session.wantedNs = null;
+        }
+        List<LeaseState> leases = new ArrayList<>(request.needs.size());
+        for (LeaseNeed need : request.needs) {
+            InodeId id = need.inode();
+            if (need.kind().isCommand()) {
+                inode(id).applying.add(request.session);
+                leases.add(LeaseState.none(id));
+                continue;
+            }
+            leases.add(hold(request.session, id, need.kind().mode()).state());
+        }
+        if (request.isCommand()) {
+            applying.put(request.token, request);
+        }
+        out.granted(request.token, leases);
+        recallOverflow(request.session, nowNs, out);
+    }
+
+    /** Gives the session at least this mode. */
+    private HeldLease hold(LeaseSession session, Leasable id, LeaseMode mode) {
+        HeldLease lease = session.leases.get(id);
+        if (lease == null) {
+            lease = new HeldLease(session, id, mode, lastEpoch.getAsLong());
+            lease.generation = ++lastGeneration;
+            session.leases.put(id, lease);
+            inode(id).holders.add(lease);
+            leaseCount++;
+        } else if (!lease.mode.covers(mode)) {
+            lease.mode = mode;
+            lease.generation = ++lastGeneration;
+        }
+        lease.grantedNs = session.heardNs;
+        return lease;
+    }
+
+    // ---- recalling ----
+
+    private void recallForHead(LeasedInode inode, long nowNs, LeaseEffects out) {
+        if (inode.queue.isEmpty() || grace) {
+            return;
+        }
+        LeaseRequest head = inode.queue.firstEntry().getValue();
+        var need = new LeaseNeed(inode.id.inode(), head.kindFor(inode.id.inode()));
+        if (recallFor(head.session, need, nowNs, out) && !need.kind().isCommand()) {
+            contention.onHandOver(need.inode(), nowNs);
+        }
+    }
+
+    /** Recalls what stands against this need. Returns whether some lease was not recalled yet. */
+    boolean recallFor(LeaseSession session, LeaseNeed need, long nowNs, LeaseEffects out) {
+        LeasedInode inode = inodes.get(need.inode());
+        if (inode == null || grace) {
+            return false;
+        }
+        boolean first = false;
+        LeaseMode keep = need.kind().mode() == LeaseMode.READ ? LeaseMode.READ : LeaseMode.NONE;
+        for (HeldLease lease : List.copyOf(inode.holders)) {
+            if (lease.conflicts(session, need.kind())) {
+                first |= lease.recallKeep == null;
+                recall(lease, keep, nowNs, out);
+            }
+        }
+        return first;
+    }
+
+    /** Whether a suspended session has a lease on the inode. */
+    boolean hasSuspendedHolder(InodeId id) {
+        return inodes.get(id) instanceof LeasedInode inode
+                && inode.holders.stream()
+                        .anyMatch(lease -> lease.session.isAt(Suspension.Stage.SUSPENDED));
+    }
+
+    /** Whether a suspended session waits for a recalled lease of this one. */
+    boolean holdsUpResumption(LeaseSession holder) {
+        return requests.values().stream()
+                .filter(request -> request.session.isAt(Suspension.Stage.SUSPENDED))
+                .flatMap(request -> request.needs.stream())
+                .anyMatch(need -> holder.recalled.containsKey(need.inode()));
+    }
+
+    void recall(HeldLease lease, LeaseMode keep, long nowNs, RecallEffects out) {
+        LeaseSession session = lease.session;
+        if (session.isAt(Suspension.Stage.SUSPENDED)) {
+            breakLease(lease);
+            return;
+        }
+        if (session.evicting || (lease.recallKeep != null && keep.covers(lease.recallKeep))) {
+            return;
+        }
+        if (lease.recallKeep == null) {
+            lease.recalledNs = nowNs;
+            if (session.recalled.isEmpty()) {
+                session.recallsSentNs = nowNs;
+            }
+            session.recalled.put(lease.object, lease);
+        }
+        lease.recallKeep = keep;
+        out.recall(session.id, lease.object, lease.generation, keep);
+        if (lease.mode == LeaseMode.WRITE && lease.object instanceof InodeId inode) {
+            makeUrgent(session, inode);
+        }
+    }
+
+    /** The session may need its commands on this inode before it can return the lease. */
+    private void makeUrgent(LeaseSession session, InodeId id) {
+        for (LeaseRequest request : List.copyOf(requests.values())) {
+            boolean concerned =
+                    request.session.id.equals(session.id)
+                            && !request.isUrgent()
+                            && request.isCommandOn(id);
+            if (concerned) {
+                dequeue(request);
+                request.makeUrgent();
+                for (LeaseNeed need : request.needs) {
+                    inode(need.inode()).enqueue(request);
+                }
+                touchAll(request);
+            }
+        }
+    }
+
+    /** Recalls some more at a time, because it has to look for the oldest. */
+    private void recallOverflow(LeaseSession session, long nowNs, LeaseEffects out) {
+        int over = session.kept() - config.leasesPerSessionMax();
+        if (over > 0) {
+            recallOldest(session, over + config.leasesPerSessionMax() / 256, nowNs, out);
+        }
+    }
+
+    /** Keeps the memory for all leases bounded, however many sessions there are. */
+    void recallSurplus(Collection<LeaseSession> sessions, long nowNs, LeaseEffects out) {
+        if (leaseCount <= leasesMax) {
+            return;
+        }
+        crowdedNs = OptionalLong.of(nowNs);
+        long surplus = -leasesMax;
+        for (LeaseSession session : sessions) {
+            surplus += session.kept();
+        }
+        // Mounts return their leases side by side, so several are asked.
+        for (int i = 0; i < sessions.size() && i < ASKED_TOGETHER_MAX && surplus > 0; i++) {
+            LeaseSession most =
+                    Collections.max(sessions, Comparator.comparingInt(LeaseSession::kept));
+            long count = Math.min(surplus, RECALLED_TOGETHER_MAX);
+            recallOldest(most, count, nowNs, out);
+            surplus -= count;
+        }
+    }
+
+    private void recallOldest(LeaseSession session, long count, long nowNs, LeaseEffects out) {
+        List<HeldLease> oldest =
+                session.leases.values().stream()
+                        .filter(lease -> lease.recallKeep == null)
+                        // The lock table takes no hand-over during the grace period.
+                        .filter(lease -> !grace || lease.object instanceof InodeId)
+                        .limit(count)
+                        .toList();
+        oldest.forEach(lease -> recall(lease, LeaseMode.NONE, nowNs, out));
+    }
+
+    void resendRecalls(LeaseSession session, long nowNs, LeaseEffects out) {
+        session.recallsSentNs = nowNs;
+        for (HeldLease lease : session.recalled.values()) {
+            LeaseMode keep = lease.recallKeep == null ? LeaseMode.NONE : lease.recallKeep;
+            out.recall(session.id, lease.object, lease.generation, keep);
+        }
+    }
+
+    private void drop(HeldLease lease) {
+        lease.session.leases.remove(lease.object);
+        lease.session.recalled.remove(lease.object);
+        inode(lease.object).holders.remove(lease);
+        lease.recallKeep = null;
+        leaseCount--;
+    }
+
+    private void dequeue(LeaseRequest request) {
+        for (LeaseNeed need : request.needs) {
+            inode(need.inode()).dequeue(request);
+        }
+    }
+
+    private LeasedInode inode(Leasable id) {
+        return inodes.computeIfAbsent(id, LeasedInode::new);
+    }
+
+    private void maybeForget(Leasable id) {
+        LeasedInode inode = inodes.get(id);
+        if (inode != null && inode.isIdle()) {
+            inodes.remove(id);
+        }
+    }
+
+    private static LeaseNeed.Kind kindOf(LeaseMode mode) {
+        return mode == LeaseMode.READ ? LeaseNeed.Kind.READ : LeaseNeed.Kind.WRITE;
+    }
+}

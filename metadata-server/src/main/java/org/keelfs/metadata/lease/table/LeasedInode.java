@@ -1,0 +1,116 @@
+package org.keelfs.metadata.lease.table;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.NavigableMap;
+import java.util.Set;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Invariant;
+import org.keelfs.lease.LeaseMode;
+import org.keelfs.model.Leasable;
+import org.keelfs.model.SessionId;
+
+/**
+ * Holders, waiting requests and running commands of one inode, or the holder of its file locks.
+ * Owned by the lease table.
+ */
+final class LeasedInode {
+    private static final NavigableMap<Long, LeaseRequest> NOBODY = Collections.emptyNavigableMap();
+
+    final Leasable id;
+    final List<HeldLease> holders = new ArrayList<>(1);
+
+    /** Sessions whose commands on this inode are not durable yet, once for each command. */
+    final List<LeaseSession> applying = new ArrayList<>(0);
+
+    /** Waiting requests by {@link LeaseRequest#order}. To be read only. */
+    NavigableMap<Long, LeaseRequest> queue = NOBODY;
+
+    LeasedInode(Leasable id) {
+        this.id = id;
+    }
+
+    void enqueue(LeaseRequest request) {
+        if (queue.isEmpty()) {
+            queue = new TreeMap<>();
+        }
+        queue.put(request.order, request);
+    }
+
+    void dequeue(LeaseRequest request) {
+        if (!queue.isEmpty()) {
+            queue.remove(request.order);
+            queue = queue.isEmpty() ? NOBODY : queue;
+        }
+    }
+
+    boolean isIdle() {
+        return holders.isEmpty() && queue.isEmpty() && applying.isEmpty();
+    }
+
+    /** Whether the session's own lease is enough, so that the request need not wait. */
+    boolean ownLeaseSuffices(LeaseSession session, LeaseNeed.Kind kind) {
+        HeldLease own = of(session);
+        if (own == null) {
+            return false;
+        }
+        return switch (kind) {
+            // During a recall the mount cannot keep a new grant, but can use the answer once.
+            // Only under WRITE may a session see its own command early: no other session can see
+            // the older state, also if a failover loses the command until it is sent again.
+            case READ -> own.mode == LeaseMode.WRITE || applying.isEmpty();
+            case RECALL_WRITER -> true;
+            case WRITE -> own.mode == LeaseMode.WRITE && own.recallKeep == null;
+            case RECALL_OTHERS -> own.mode == LeaseMode.WRITE;
+        };
+    }
+
+    @Nullable HeldLease of(LeaseSession session) {
+        for (HeldLease lease : holders) {
+            if (lease.session.id.equals(session.id)) {
+                return lease;
+            }
+        }
+        return null;
+    }
+
+    boolean hasConflict(LeaseSession session, LeaseNeed.Kind kind) {
+        for (HeldLease lease : holders) {
+            if (lease.conflicts(session, kind)) {
+                return true;
+            }
+        }
+        return !kind.isCommand() && !applying.isEmpty();
+    }
+
+    /** The other sessions for which a waiting request waits here. */
+    Set<SessionId> blockers(LeaseRequest waiting, LeaseNeed.Kind kind) {
+        var blockers = new LinkedHashSet<SessionId>();
+        for (HeldLease lease : holders) {
+            if (lease.conflicts(waiting.session, kind)) {
+                blockers.add(lease.session.id);
+            }
+        }
+        if (blockers.isEmpty()) {
+            queue.headMap(waiting.order).values().forEach(first -> blockers.add(first.session.id));
+            applying.forEach(session -> blockers.add(session.id));
+        }
+        blockers.remove(waiting.session.id);
+        return blockers;
+    }
+
+    void invariants() {
+        boolean written = holders.stream().anyMatch(lease -> lease.mode == LeaseMode.WRITE);
+        Invariant.check(!written || holders.size() == 1, "WRITE on %s beside another lease", id);
+        for (HeldLease lease : holders) {
+            Invariant.check(lease.session.leases.containsKey(id), "a lease without a session");
+            Invariant.check(
+                    (lease.recallKeep != null) == lease.session.recalled.containsKey(id),
+                    "recalls and leases differ on %s",
+                    id);
+        }
+    }
+}

@@ -1,0 +1,117 @@
+package org.keelfs.metadata.log.replicated;
+
+/**
+ * Decides when a leader holds up its group, and falls silent so that the others elect. A hand-over
+ * would need the disk, and Raft tolerates lost messages. A leader stays if its followers are slow
+ * too. Confined to its driver's lock.
+ */
+public class SlowLeaderDetector {
+    /** A commit is slow if it waits this long for the leader alone. */
+    public static final long SLOW_NS = 500_000_000L;
+
+    /** Slow commits in a row. One may meet a busy moment. */
+    private static final int SLOW_COMMITS_MAX = 3;
+
+    /** The longest wait of one commit for the leader alone. */
+    private static final long STALL_NS = 2_000_000_000L;
+
+    /** The same before an entry is sent: a long command delays it too, not only a hung read. */
+    private static final long IDLE_STALL_NS = 3_000_000_000L;
+
+    /** A longer time between two ticks is a pause of the whole process, and does not count. */
+    private static final long TICK_NS_MAX = 250_000_000L;
+
+    /** Time after which a silent server may be a candidate again. */
+    private static final long SILENCE_NS = 60_000_000_000L;
+
+    /** The others need this server if they have no leader for this long. */
+    private static final long LEADERLESS_NS = 5_000_000_000L;
+
+    /** The same after a successor has failed too. The other servers may all be silent. */
+    private static final long LEADERLESS_AGAIN_NS = 1_000_000_000L;
+
+    /**
+     * A server that was needed is not silent again for this long: slow calls are better than none.
+     */
+    private static final long NEEDED_NS = 30_000_000_000L;
+
+    private long tickedNs;
+    private long waitedNs;
+    private boolean committing;
+    private int slowCommits;
+    private boolean silent;
+
+    /** When the silence ends; without one, when the next may begin. */
+    private long untilNs;
+
+    private long leaderlessNs;
+
+    /** Whether another server has led during this silence. */
+    private boolean succeeded;
+
+    public SlowLeaderDetector(long nowNs) {
+        tickedNs = nowNs;
+        untilNs = nowNs;
+    }
+
+    /** Whether the server must send no request of Raft, and take no call. */
+    public final boolean isSilent() {
+        return silent;
+    }
+
+    /** The leader has given an entry to Raft. */
+    public final void onSent() {
+        committing = true;
+        waitedNs = 0;
+    }
+
+    /** The entry is applied, or has failed. */
+    public final void onEnded() {
+        slowCommits = waitedNs >= SLOW_NS ? slowCommits + 1 : 0;
+        committing = false;
+        waitedNs = 0;
+    }
+
+    /**
+     * Call it about ten times a second.
+     *
+     * @param followersWait this server leads, and followers with quick disks that alone are a
+     *     majority have all that it has sent
+     * @param anotherLeads another server has just sent entries or a heartbeat
+     */
+    public final void onTick(boolean followersWait, boolean anotherLeads, long nowNs) {
+        long passedNs = Math.min(nowNs - tickedNs, TICK_NS_MAX);
+        tickedNs = nowNs;
+        waitedNs = followersWait && !silent ? waitedNs + passedNs : 0;
+        leaderlessNs = silent && !anotherLeads ? leaderlessNs + passedNs : 0;
+        succeeded = silent && (succeeded || anotherLeads);
+        if (silent && endsSilence(nowNs)) {
+            silent = false;
+            untilNs = nowNs + (leaderlessNs >= LEADERLESS_NS ? NEEDED_NS : 0);
+        } else if (isAtFault()) {
+            giveWay(nowNs);
+        }
+    }
+
+    /** This leader is at fault, for example because its own link loses many packets. */
+    public final void giveWay(long nowNs) {
+        if (!silent && nowNs - untilNs >= 0) {
+            silent = true;
+            slowCommits = 0;
+            untilNs = nowNs + SILENCE_NS;
+        }
+    }
+
+    private boolean isAtFault() {
+        if (!committing) {
+            return waitedNs >= IDLE_STALL_NS;
+        }
+        return waitedNs >= (slowCommits + 1 >= SLOW_COMMITS_MAX ? SLOW_NS : STALL_NS);
+    }
+
+    /** Whether a silent server takes part again. */
+    protected boolean endsSilence(long nowNs) {
+        return leaderlessNs >= (succeeded ? LEADERLESS_AGAIN_NS : LEADERLESS_NS)
+                || nowNs - untilNs >= 0;
+    }
+}

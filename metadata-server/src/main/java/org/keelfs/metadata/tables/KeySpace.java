@@ -1,0 +1,34 @@
+package org.keelfs.metadata.tables;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Sorted keys and values by family: in memory, in RocksDB or a snapshot of it, or the changes of a
+ * command on top of these.
+ */
+public interface KeySpace {
+    byte @Nullable [] get(Family family, byte[] key);
+
+    /**
+     * Visits keys from {@code from} on, as long as they have the prefix and the visitor continues.
+     */
+    void scan(Family family, byte[] prefix, byte[] from, Visitor visitor);
+
+    void put(Family family, byte[] key, byte[] value);
+
+    void delete(Family family, byte[] key);
+
+    /** Puts a value, or deletes the key if the value is null. */
+    default void change(Family family, byte[] key, byte @Nullable [] value) {
+        if (value == null) {
+            delete(family, key);
+        } else {
+            put(family, key, value);
+        }
+    }
+
+    /** Takes one key and value. Returns whether to continue. */
+    interface Visitor {
+        boolean visit(byte[] key, byte[] value);
+    }
+}
