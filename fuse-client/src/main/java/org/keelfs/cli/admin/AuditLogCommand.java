@@ -14,6 +14,7 @@ import org.keelfs.base.Poll;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.session.AdminOptions;
 import org.keelfs.cli.session.UnitOptions;
@@ -74,8 +75,7 @@ public final class AuditLogCommand {
         @Option(names = "--follow", description = "Go on with new entries until interrupted.")
         boolean follow;
 
-        @Option(names = "--json", description = "Print one JSON object for each entry, one a line.")
-        boolean json;
+        @Mixin final JsonOption.Lines json = new JsonOption.Lines();
 
         @Override
         public Integer call() throws Exception {
@@ -90,10 +90,10 @@ public final class AuditLogCommand {
                             .setPath(path)
                             .setSinceMs(sinceMs(since));
             Function<? super AuditLine, String> format =
-                    json ? JsonOutput.lines() : (AuditLine line) -> text(line);
+                    json.isSet() ? JsonOutput.lines() : (AuditLine line) -> text(line);
             try (var server = admin.connect()) {
                 AuditReadReply reply = server.call(Rpcs.AUDIT_READ, request.build());
-                if (!json) {
+                if (!json.isSet()) {
                     System.out.println(
                             COLUMNS.formatted(
                                     "TIME", "WHO", "UID", "SOURCE", "ACTION", "RESULT", "WHAT"));
@@ -147,8 +147,7 @@ public final class AuditLogCommand {
     static final class Verify implements Callable<Integer> {
         @Mixin AdminOptions admin = new AdminOptions();
 
-        @Option(names = "--json", description = "Print one JSON object.")
-        boolean json;
+        @Mixin final JsonOption json = new JsonOption();
 
         private static final int LISTED_MAX = 10_000;
 
@@ -177,7 +176,7 @@ public final class AuditLogCommand {
                 do {
                     reply = server.call(Rpcs.AUDIT_VERIFY, request.build());
                     for (String finding : reply.getFindingsList()) {
-                        if (!json) {
+                        if (!json.isSet()) {
                             System.out.println(Printable.of(finding));
                         } else if (listed.size() < LISTED_MAX) {
                             listed.add(finding);
@@ -192,7 +191,7 @@ public final class AuditLogCommand {
                     request.setCursor(reply.getCursor());
                 } while (reply.hasCursor());
             }
-            if (json) {
+            if (json.isSet()) {
                 JsonOutput.print(
                         new Verification(entries, AuditLine.time(oldestMs), findings, listed));
             } else {

@@ -9,6 +9,7 @@ import org.keelfs.base.Poll;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.TerminalLine;
 import org.keelfs.cli.session.AdminOptions;
@@ -72,8 +73,7 @@ public final class FsckCommand implements Callable<Integer> {
             })
     boolean deep;
 
-    @Option(names = "--json", description = "Print one JSON object at the end.")
-    boolean json;
+    @Mixin final JsonOption json = new JsonOption();
 
     /**
      * @param path empty: of no file
@@ -118,7 +118,7 @@ public final class FsckCommand implements Callable<Integer> {
                 }
                 found += reply.getFindingsCount();
                 for (FsckFinding each : reply.getFindingsList()) {
-                    if (json) {
+                    if (json.isSet()) {
                         findings.add(
                                 new FindingLine(
                                         each.getKind(),
@@ -142,7 +142,7 @@ public final class FsckCommand implements Callable<Integer> {
             if (!reply.getFailed().isEmpty()) {
                 throw new CliException(ExitCode.FAILURE, reply.getFailed());
             }
-            if (json) {
+            if (json.isSet()) {
                 JsonOutput.print(
                         new Result(
                                 reply.getLeft(),

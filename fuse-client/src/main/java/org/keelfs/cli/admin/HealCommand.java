@@ -4,6 +4,7 @@ import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Plural;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.session.AdminOptions;
 import org.keelfs.cli.session.UnitOptions;
@@ -62,8 +63,7 @@ public final class HealCommand implements Callable<Integer> {
     static final class Status implements Callable<Integer> {
         @Mixin AdminOptions admin = new AdminOptions();
 
-        @Option(names = "--json", description = "Print one JSON object.")
-        boolean json;
+        @Mixin final JsonOption json = new JsonOption();
 
         private record HealingStatus(
                 boolean replicated,
@@ -78,7 +78,7 @@ public final class HealCommand implements Callable<Integer> {
                 var status = server.countedStatus();
                 var health = new ClusterHealth(status);
                 int code = health.isReplicated() ? ExitCode.OK : ExitCode.UNHEALTHY;
-                if (json) {
+                if (json.isSet()) {
                     JsonOutput.print(
                             new HealingStatus(
                                     health.isReplicated(),

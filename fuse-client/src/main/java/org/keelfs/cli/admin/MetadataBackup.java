@@ -22,6 +22,7 @@ import org.keelfs.cli.host.DataDirectory;
 import org.keelfs.cli.host.ThisHost;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.TerminalLine;
 import org.keelfs.cli.session.AdminConnection;
@@ -91,8 +92,7 @@ final class MetadataBackup implements Callable<Integer> {
                     "Writes nothing: frees the space that backups hold. They do not restore exactly any more.")
     boolean releases;
 
-    @Option(names = "--json", description = "Print one JSON object.")
-    boolean json;
+    @Mixin final JsonOption json = new JsonOption();
 
     /**
      * The result, for programs.
@@ -104,7 +104,9 @@ final class MetadataBackup implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         boolean hasTarget = !target.toString().isEmpty();
-        if (releases ? hasTarget || verifies || nightly || json || keep != null : !hasTarget) {
+        if (releases
+                ? hasTarget || verifies || nightly || json.isSet() || keep != null
+                : !hasTarget) {
             throw new CliException(
                     ExitCode.USAGE,
                     releases
@@ -187,7 +189,7 @@ final class MetadataBackup implements Callable<Integer> {
             System.err.println(
                     "warning: this backup is not encrypted, and anybody could have changed it; see keelfs metadata backup-key");
         }
-        if (json) {
+        if (json.isSet()) {
             JsonOutput.print(new Written(file.toString(), Files.size(file), keyId != null, exact));
         } else {
             System.out.printf(

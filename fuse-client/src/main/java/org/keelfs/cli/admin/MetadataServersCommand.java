@@ -4,12 +4,12 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.session.AdminOptions;
 import org.keelfs.report.ClusterReport;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The command {@code keelfs metadata}. */
@@ -34,14 +34,13 @@ public final class MetadataServersCommand {
     static final class ListMembers implements Callable<Integer> {
         @Mixin AdminOptions admin = new AdminOptions();
 
-        @Option(names = "--json", description = "Print a JSON array.")
-        boolean json;
+        @Mixin final JsonOption json = new JsonOption();
 
         @Override
         public Integer call() throws Exception {
             try (var server = admin.connect()) {
                 var status = server.status();
-                if (json) {
+                if (json.isSet()) {
                     JsonOutput.print(ClusterReport.metadataServers(status));
                 } else {
                     StatusCommand.metadataServers(status).print();

@@ -9,6 +9,7 @@ import org.keelfs.base.Poll;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.InterruptNotice;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.TerminalLine;
 import org.keelfs.cli.session.AdminOptions;
@@ -54,12 +55,11 @@ public class NodeCommand {
                 description = "ID of the node in `status`, instead of the name.")
         int id;
 
-        @Option(names = "--json", description = "Print the result as one JSON object.")
-        boolean json;
+        @Mixin final JsonOption json = new JsonOption();
 
         /** Prints the result of an order. The text follows the name of the node. */
         private int say(NodeReply reply, String text) {
-            if (json) {
+            if (json.isSet()) {
                 JsonOutput.print(
                         new OrderResult(reply.getNode(), reply.getName(), reply.getChunks()));
             } else {
@@ -125,14 +125,13 @@ public class NodeCommand {
     static final class ListAll implements Callable<Integer> {
         @Mixin AdminOptions admin = new AdminOptions();
 
-        @Option(names = "--json", description = "Print a JSON array.")
-        boolean json;
+        @Mixin final JsonOption json = new JsonOption();
 
         @Override
         public Integer call() throws Exception {
             try (var server = admin.connect()) {
                 var status = server.status();
-                if (json) {
+                if (json.isSet()) {
                     JsonOutput.print(ClusterReport.nodes(status));
                 } else {
                     StatusCommand.nodes(status).print();

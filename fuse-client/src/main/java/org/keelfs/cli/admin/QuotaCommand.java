@@ -8,6 +8,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
 import org.keelfs.cli.session.AdminOptions;
@@ -190,8 +191,7 @@ public final class QuotaCommand {
     static final class ListAll implements Callable<Integer> {
         @Mixin AdminOptions admin = new AdminOptions();
 
-        @Option(names = "--json", description = "Print a JSON array.")
-        boolean json;
+        @Mixin final JsonOption json = new JsonOption();
 
         @Override
         public Integer call() throws Exception {
@@ -199,7 +199,7 @@ public final class QuotaCommand {
             try (var server = admin.connect()) {
                 all = server.quotas();
             }
-            if (json) {
+            if (json.isSet()) {
                 JsonOutput.print(all);
                 return ExitCode.OK;
             }

@@ -7,6 +7,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.Poll;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
 import org.keelfs.cli.session.AdminOptions;
@@ -14,7 +15,6 @@ import org.keelfs.report.ClusterReport;
 import org.keelfs.report.Units;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The command {@code keelfs session}. */
@@ -29,14 +29,13 @@ public final class SessionCommand {
     static final class ListSessions implements Callable<Integer> {
         @Mixin AdminOptions admin = new AdminOptions();
 
-        @Option(names = "--json", description = "Print a JSON array.")
-        boolean json;
+        @Mixin final JsonOption json = new JsonOption();
 
         @Override
         public Integer call() throws Exception {
             try (var server = admin.connect()) {
                 var mounts = ClusterReport.mounts(server.status());
-                if (json) {
+                if (json.isSet()) {
                     JsonOutput.print(mounts);
                     return ExitCode.OK;
                 }

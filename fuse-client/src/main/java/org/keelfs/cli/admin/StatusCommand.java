@@ -8,6 +8,7 @@ import org.keelfs.base.Plural;
 import org.keelfs.base.Poll;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
 import org.keelfs.cli.session.AdminOptions;
@@ -65,8 +66,7 @@ public final class StatusCommand implements Callable<Integer> {
             description = "How long to wait for the servers; default: not at all.")
     int timeoutSeconds;
 
-    @Option(names = "--json", description = "Print one JSON object.")
-    boolean json;
+    @Mixin final JsonOption json = new JsonOption();
 
     @Override
     public Integer call() throws Exception {
@@ -90,7 +90,7 @@ public final class StatusCommand implements Callable<Integer> {
                 status = server.status();
             }
             status = server.countedStatus();
-            if (json) {
+            if (json.isSet()) {
                 JsonOutput.print(ClusterReport.of(status));
             } else {
                 print(status);

@@ -13,6 +13,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
 import org.keelfs.cli.session.UnitOptions;
@@ -239,8 +240,7 @@ public final class BlockCommand {
     static final class ListDevices implements Callable<Integer> {
         @Mixin VolumeSession.Options options = new VolumeSession.Options();
 
-        @Option(names = "--json", description = "Prints JSON.")
-        boolean json;
+        @Mixin final JsonOption json = new JsonOption();
 
         @Override
         public Integer call() throws IOException {
@@ -255,7 +255,7 @@ public final class BlockCommand {
                                 .map(file -> listed(session, file.name(), file.attributes()))
                                 .toList();
             }
-            if (json) {
+            if (json.isSet()) {
                 JsonOutput.print(devices);
                 return ExitCode.OK;
             }

@@ -4,13 +4,13 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
 import org.keelfs.cli.session.AdminOptions;
 import org.keelfs.report.CertificateReport;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Option;
 
 @Command(
         name = "certificates",
@@ -21,8 +21,7 @@ import picocli.CommandLine.Option;
 final class ClusterCertificates implements Callable<Integer> {
     @Mixin AdminOptions admin = new AdminOptions();
 
-    @Option(names = "--json", description = "Print a JSON array.")
-    boolean json;
+    @Mixin final JsonOption json = new JsonOption();
 
     @Override
     public Integer call() throws Exception {
@@ -30,7 +29,7 @@ final class ClusterCertificates implements Callable<Integer> {
         try (var server = admin.connect()) {
             all = server.certificates().stream().map(CertificateReport::of).toList();
         }
-        if (json) {
+        if (json.isSet()) {
             JsonOutput.print(all);
             return ExitCode.OK;
         }

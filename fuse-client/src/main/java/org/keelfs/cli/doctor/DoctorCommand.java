@@ -17,6 +17,7 @@ import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.LoginFiles;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
 import org.keelfs.config.ConfigException;
@@ -25,6 +26,7 @@ import org.keelfs.join.JoinToken;
 import org.keelfs.join.LoginToken;
 import org.keelfs.security.tls.Role;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -60,8 +62,7 @@ public final class DoctorCommand implements Callable<Integer> {
             })
     @Nullable Path dir;
 
-    @Option(names = "--json", description = "Print a JSON array with one object for each check.")
-    boolean json;
+    @Mixin final JsonOption json = new JsonOption();
 
     private final List<Diagnostic> found = new ArrayList<>();
     private final List<Credential> credentials = new ArrayList<>();
@@ -222,7 +223,7 @@ public final class DoctorCommand implements Callable<Integer> {
     }
 
     private void print() {
-        if (json) {
+        if (json.isSet()) {
             JsonOutput.print(found);
             return;
         }

@@ -11,6 +11,7 @@ import org.keelfs.base.Plural;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
 import org.keelfs.cli.session.VolumePath;
@@ -22,7 +23,6 @@ import org.keelfs.wire.proto.PeopleProto.NamedId;
 import org.keelfs.wire.proto.PeopleProto.ResolveNamesRequest;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The command {@code keelfs access}. */
@@ -159,8 +159,7 @@ public final class AccessCommand {
         @Parameters(index = "0", paramLabel = "DIR", description = VolumePath.HELP + ".")
         String path = "";
 
-        @Option(names = "--json", description = "Print a JSON array.")
-        boolean json;
+        @Mixin final JsonOption json = new JsonOption();
 
         @Override
         public Integer call() throws IOException {
@@ -185,7 +184,7 @@ public final class AccessCommand {
                     }
                 }
             }
-            if (json) {
+            if (json.isSet()) {
                 JsonOutput.print(lines);
                 return ExitCode.OK;
             }

@@ -11,6 +11,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
 import org.keelfs.cli.session.VolumeSession;
@@ -21,7 +22,6 @@ import org.keelfs.model.InodeId;
 import org.keelfs.report.Units;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The command {@code keelfs du}. */
@@ -41,8 +41,7 @@ public final class DuCommand implements Callable<Integer> {
             description = "Mounted directories, or paths in the volume.")
     List<String> paths = List.of();
 
-    @Option(names = "--json", description = "Print a JSON array.")
-    boolean json;
+    @Mixin final JsonOption json = new JsonOption();
 
     private record Row(String path, long bytes, long files) {
         static Row of(String path, String usage) {
@@ -65,7 +64,7 @@ public final class DuCommand implements Callable<Integer> {
                 }
             }
         }
-        if (json) {
+        if (json.isSet()) {
             JsonOutput.print(rows);
         } else {
             var table = new Table().right("SIZE", "FILES").left("PATH");

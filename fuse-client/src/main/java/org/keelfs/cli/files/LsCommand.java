@@ -6,6 +6,7 @@ import java.util.Locale;
 import java.util.concurrent.Callable;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
 import org.keelfs.cli.session.VolumePath;
@@ -36,8 +37,7 @@ public final class LsCommand implements Callable<Integer> {
     @Option(names = "-l", description = "With type, permissions, owner, size and time.")
     boolean withAttributes;
 
-    @Option(names = "--json", description = "Print a JSON array.")
-    boolean json;
+    @Mixin final JsonOption json = new JsonOption();
 
     /**
      * @param mode permission bits
@@ -48,7 +48,7 @@ public final class LsCommand implements Callable<Integer> {
     public Integer call() throws Exception {
         path = options.locate(path);
         try (var session = options.open()) {
-            if (json) {
+            if (json.isSet()) {
                 JsonOutput.print(session.files().list(path).stream().map(LsCommand::row).toList());
                 return ExitCode.OK;
             }

@@ -11,11 +11,12 @@ import org.keelfs.base.Printable;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.client.activity.MountInspector;
 import org.keelfs.client.job.StoppedJob;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Option;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
 /** The command {@code keelfs job}. */
@@ -62,14 +63,13 @@ public final class JobCommand {
         @Parameters(paramLabel = "DIR", description = "Any directory of the mount.")
         Path directory = Path.of("");
 
-        @Option(names = "--json", description = "Print one JSON list.")
-        boolean json;
+        @Mixin final JsonOption json = new JsonOption();
 
         @Override
         public Integer call() throws IOException {
             Path mountPoint = MountTable.mountOf(directory);
             List<StoppedJob> jobs = stoppedOn(mountPoint);
-            if (json) {
+            if (json.isSet()) {
                 JsonOutput.print(jobs);
             } else if (jobs.isEmpty()) {
                 System.out.println("no job that you may see is stopped on " + mountPoint);

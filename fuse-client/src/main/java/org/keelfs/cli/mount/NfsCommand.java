@@ -13,10 +13,12 @@ import org.keelfs.base.FsException;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.client.rights.NfsExportedFileSystem;
 import org.keelfs.fuse.kernel.MountQuestions;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -166,8 +168,7 @@ public final class NfsCommand {
 
     @Command(name = "list", description = "Lists the exports of this host.")
     static final class ListAll implements Callable<Integer> {
-        @Option(names = "--json", description = "Print a JSON array.")
-        boolean json;
+        @Mixin final JsonOption json = new JsonOption();
 
         private record Export(
                 String mount,
@@ -178,7 +179,7 @@ public final class NfsCommand {
 
         @Override
         public Integer call() throws IOException {
-            if (json) {
+            if (json.isSet()) {
                 JsonOutput.print(
                         NfsServer.load().exports().stream()
                                 .map(

@@ -16,6 +16,7 @@ import org.keelfs.base.Printable;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
 import org.keelfs.cli.session.AdminOptions;
@@ -57,8 +58,7 @@ public final class TopCommand implements Callable<Integer> {
             description = "Time between two lists; default: 2.")
     int seconds;
 
-    @Option(names = "--json", description = "Print one JSON list.")
-    boolean json;
+    @Mixin final JsonOption json = new JsonOption();
 
     /** The operations of a process in one second. */
     record ProcessRate(
@@ -73,7 +73,7 @@ public final class TopCommand implements Callable<Integer> {
         if (seconds < 1 || seconds > 3_600) {
             throw new CliException(ExitCode.USAGE, "--interval is from 1 to 3600 seconds");
         }
-        boolean live = !json && System.console() != null && System.console().isTerminal();
+        boolean live = !json.isSet() && System.console() != null && System.console().isTerminal();
         if (directory == null) {
             showMounts(live);
         } else {
@@ -86,7 +86,7 @@ public final class TopCommand implements Callable<Integer> {
         try (var server = admin.connect()) {
             do {
                 StatusReply status = server.status();
-                if (json) {
+                if (json.isSet()) {
                     JsonOutput.print(ClusterReport.mounts(status));
                 } else {
                     print(live, mounts(status));
@@ -154,7 +154,7 @@ public final class TopCommand implements Callable<Integer> {
         while (pause()) {
             List<ProcessActivity> now = uses(mountPoint);
             List<ProcessRate> rates = rates(before, now, seconds);
-            if (json) {
+            if (json.isSet()) {
                 JsonOutput.print(rates);
             } else {
                 List<String> lines = processes(rates);

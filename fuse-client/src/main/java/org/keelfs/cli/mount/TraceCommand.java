@@ -29,12 +29,14 @@ import org.keelfs.base.Printable;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
 import org.keelfs.cli.session.UnitOptions;
 import org.keelfs.client.activity.MountInspector;
 import org.keelfs.fuse.kernel.MountQuestions;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -71,10 +73,7 @@ public final class TraceCommand implements Callable<Integer> {
     @Option(names = "--summary", description = "Print only the sums.")
     boolean onlySums;
 
-    @Option(
-            names = "--json",
-            description = "Print each call as a line of JSON, and the sums as the last line.")
-    boolean json;
+    @Mixin final JsonOption.Lines json = new JsonOption.Lines();
 
     private record CallName(String layer, String call) {}
 
@@ -127,7 +126,7 @@ public final class TraceCommand implements Callable<Integer> {
                                             .join();
                                 }));
         System.err.println("tracing " + mountPoint + "; Ctrl-C stops");
-        if (!json && !onlySums) {
+        if (!json.isSet() && !onlySums) {
             System.out.println(
                     "START (UTC)            MS LAYER CALL             THREAD RESULT   INODE OR PEER");
         }
@@ -185,7 +184,7 @@ public final class TraceCommand implements Callable<Integer> {
                 sums.merge(
                         new CallName(span.layer(), span.call()), CallSum.of(span), CallSum::plus);
                 if (!onlySums) {
-                    lines.append(json ? jsonLine.apply(span) : line(span)).append('\n');
+                    lines.append(json.isSet() ? jsonLine.apply(span) : line(span)).append('\n');
                 }
             }
             System.out.print(lines);
@@ -223,7 +222,7 @@ public final class TraceCommand implements Callable<Integer> {
                                 Comparator.comparing(CallSum::layer)
                                         .thenComparingLong(sum -> -sum.totalUs))
                         .toList();
-        if (json) {
+        if (json.isSet()) {
             System.out.println(JsonOutput.lines().apply(new TraceSums(all, missed)));
             return;
         }

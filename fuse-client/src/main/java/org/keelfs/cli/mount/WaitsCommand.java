@@ -8,12 +8,13 @@ import java.util.stream.Stream;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.client.activity.MountInspector;
 import org.keelfs.client.activity.MountInspector.Wait;
 import org.keelfs.client.job.StoppedJob;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Option;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
 /** The command {@code keelfs waits}. */
@@ -28,15 +29,14 @@ public final class WaitsCommand implements Callable<Integer> {
     @Parameters(paramLabel = "DIR", description = "Any directory of the mount.")
     Path directory = Path.of("");
 
-    @Option(names = "--json", description = "Print one JSON list.")
-    boolean json;
+    @Mixin final JsonOption json = new JsonOption();
 
     @Override
     public Integer call() throws IOException {
         Path mountPoint = MountTable.mountOf(directory);
         List<Wait> waits = MountAnswers.ask(mountPoint, MountInspector.WAITS, Wait[].class);
         List<StoppedJob> stopped = JobCommand.stoppedOn(mountPoint);
-        if (json) {
+        if (json.isSet()) {
             JsonOutput.print(
                     Stream.concat(waits.stream(), stopped.stream().map(WaitsCommand::asWait))
                             .toList());

@@ -14,6 +14,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
 import org.keelfs.cli.session.VolumePath;
@@ -30,7 +31,6 @@ import org.keelfs.schema.PackForm;
 import org.keelfs.schema.PackRow;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The command {@code keelfs layout}. */
@@ -53,8 +53,7 @@ public final class LayoutCommand implements Callable<Integer> {
     @Parameters(paramLabel = "FILE", description = VolumePath.HELP + ".")
     String path = "";
 
-    @Option(names = "--json", description = "Print a JSON array.")
-    boolean json;
+    @Mixin final JsonOption json = new JsonOption();
 
     /**
      * The names of the fields are part of the JSON output.
@@ -193,7 +192,7 @@ public final class LayoutCommand implements Callable<Integer> {
     }
 
     private void print(List<ListedChunk> chunks) {
-        if (json) {
+        if (json.isSet()) {
             JsonOutput.print(chunks);
             return;
         }

@@ -9,6 +9,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
 import org.keelfs.cli.session.VolumePath;
@@ -17,7 +18,6 @@ import org.keelfs.client.pack.Packer;
 import org.keelfs.config.Quantity;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The command {@code keelfs pack rule}. */
@@ -70,8 +70,7 @@ final class PackRuleCommand implements Callable<Integer> {
     static final class ListRules implements Callable<Integer> {
         @Mixin VolumeSession.Options options = new VolumeSession.Options();
 
-        @Option(names = "--json", description = "Print a JSON array.")
-        boolean json;
+        @Mixin final JsonOption json = new JsonOption();
 
         @Override
         public Integer call() throws IOException {
@@ -79,7 +78,7 @@ final class PackRuleCommand implements Callable<Integer> {
             try (var session = options.open()) {
                 rules = PackRuleSet.read(session).all();
             }
-            if (json) {
+            if (json.isSet()) {
                 JsonOutput.print(rules);
                 return ExitCode.OK;
             }

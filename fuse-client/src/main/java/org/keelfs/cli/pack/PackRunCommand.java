@@ -14,6 +14,7 @@ import org.keelfs.base.Printable;
 import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.session.AdminConnection;
 import org.keelfs.cli.session.AdminOptions;
@@ -53,8 +54,7 @@ final class PackRunCommand implements Callable<Integer> {
                     "Run the rules of each volume in which this host has the role root, as the daily timer does.")
     boolean allVolumes;
 
-    @Option(names = "--json", description = "Print one JSON object.")
-    boolean json;
+    @Mixin final JsonOption json = new JsonOption();
 
     private final PackTally tally = new PackTally();
 
@@ -71,7 +71,7 @@ final class PackRunCommand implements Callable<Integer> {
         }
         boolean hasRules = allVolumes ? packAll() : packOne(top, given);
         PackTally.RunSummary summary = tally.summary();
-        if (json) {
+        if (json.isSet()) {
             JsonOutput.print(summary);
         } else if (hasRules) {
             System.out.println(summary.text());

@@ -5,6 +5,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
 import org.keelfs.cli.session.AdminConnection;
@@ -20,7 +21,6 @@ import org.keelfs.report.Units;
 import org.keelfs.schema.PackRow;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The command {@code keelfs pack status}. */
@@ -38,8 +38,7 @@ final class PackStatusCommand implements Callable<Integer> {
                             + "; default: the cluster for an administrator, else the volume.")
     @Nullable String path;
 
-    @Option(names = "--json", description = "Print one JSON object.")
-    boolean json;
+    @Mixin final JsonOption json = new JsonOption();
 
     /**
      * The names of the fields are part of the JSON output.
@@ -84,7 +83,7 @@ final class PackStatusCommand implements Callable<Integer> {
                                             path == null ? "/" : options.locate(path)))
                             : ofCluster(PackReport.of(server.status()));
         }
-        if (json) {
+        if (json.isSet()) {
             JsonOutput.print(savings);
             return ExitCode.OK;
         }

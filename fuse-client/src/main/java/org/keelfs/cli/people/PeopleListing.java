@@ -4,12 +4,12 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.function.Function;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
 import org.keelfs.cli.session.AdminOptions;
 import org.keelfs.report.PeopleReport;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Option;
 
 /**
  * A command that prints a table, or JSON.
@@ -19,8 +19,7 @@ import picocli.CommandLine.Option;
 abstract class PeopleListing<T> implements Callable<Integer> {
     @Mixin AdminOptions admin = new AdminOptions();
 
-    @Option(names = "--json", description = "Print a JSON array.")
-    boolean json;
+    @Mixin final JsonOption json = new JsonOption();
 
     private final Function<PeopleReport, List<T>> lines;
     private final Function<T, List<Object>> cells;
@@ -41,7 +40,7 @@ abstract class PeopleListing<T> implements Callable<Integer> {
         try (var server = admin.connect()) {
             all = lines.apply(server.people());
         }
-        if (json) {
+        if (json.isSet()) {
             JsonOutput.print(all);
         } else {
             all.forEach(

@@ -6,12 +6,13 @@ import java.util.concurrent.Callable;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.host.LoginFiles;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.session.AdminConnection;
 import org.keelfs.report.PeopleReport;
 import org.keelfs.wire.proto.PeopleProto.WhoAmIReply;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Option;
+import picocli.CommandLine.Mixin;
 
 /** The command {@code keelfs whoami}. */
 @Command(
@@ -20,8 +21,7 @@ import picocli.CommandLine.Option;
         description =
                 "Shows your user, groups and roles, and the address for a login on another device.")
 public final class WhoAmICommand implements Callable<Integer> {
-    @Option(names = "--json", description = "Print one JSON object.")
-    boolean json;
+    @Mixin final JsonOption json = new JsonOption();
 
     /**
      * @param hasKey whether this device has the secret of the volume
@@ -39,7 +39,7 @@ public final class WhoAmICommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         OwnLogin login = read(LoginFiles.ofThisUser());
-        if (json) {
+        if (json.isSet()) {
             JsonOutput.print(login);
             return ExitCode.OK;
         }

@@ -12,6 +12,7 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.session.VolumePath;
 import org.keelfs.cli.session.VolumeSession;
@@ -22,7 +23,6 @@ import org.keelfs.model.Name;
 import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsReply;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The command {@code keelfs snapshot diff}. */
@@ -45,8 +45,7 @@ final class DiffCommand implements Callable<Integer> {
             description = "Name of a younger snapshot; default: the live volume.")
     @Nullable String newer;
 
-    @Option(names = "--json", description = "Print each changed file as a line of JSON.")
-    boolean json;
+    @Mixin final JsonOption.Lines json = new JsonOption.Lines();
 
     /** As {@link InodeChange}. */
     record ListedChange(
@@ -71,7 +70,7 @@ final class DiffCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        Function<Object, String> jsonLine = json ? JsonOutput.lines() : null;
+        Function<Object, String> jsonLine = json.isSet() ? JsonOutput.lines() : null;
         try (var session = options.open("(diff)", Map.of())) {
             ListSnapshotsReply all = session.snapshots().list(false);
             session.snapshots()

@@ -7,6 +7,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.session.VolumeSession;
 import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsReply;
@@ -40,8 +41,7 @@ final class ScheduleCommand implements Callable<Integer> {
     @Option(names = "--off", description = "End the schedule. Its snapshots stay.")
     boolean off;
 
-    @Option(names = "--json", description = "Print a JSON object.")
-    boolean json;
+    @Mixin final JsonOption json = new JsonOption();
 
     /**
      * @param keep null: the volume has no schedule
@@ -81,7 +81,7 @@ final class ScheduleCommand implements Callable<Integer> {
         }
         ScheduleValue schedule = list.getSchedule();
         boolean fails = !schedule.getFailure().isEmpty();
-        if (json) {
+        if (json.isSet()) {
             JsonOutput.print(
                     new ShownSchedule(
                             volume,

@@ -11,6 +11,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
 import org.keelfs.cli.session.VolumeConnection;
@@ -22,7 +23,6 @@ import org.keelfs.wire.proto.SnapshotProto.SnapshotReply;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The command {@code keelfs snapshot}. */
@@ -103,8 +103,7 @@ public final class SnapshotCommand {
                 description = "Name of the snapshot; default: the time in UTC.")
         String name = "";
 
-        @Option(names = "--json", description = "Print a JSON object.")
-        boolean json;
+        @Mixin final JsonOption json = new JsonOption();
 
         @Override
         public Integer call() throws Exception {
@@ -117,7 +116,7 @@ public final class SnapshotCommand {
                                         VolumeSnapshots.creation(name).setVolume(to.volume()));
             }
             warn(reply);
-            if (json) {
+            if (json.isSet()) {
                 JsonOutput.print(ListedSnapshot.of(reply.getSnapshot(), false));
             } else {
                 System.out.println(Printable.of(reply.getSnapshot().getName()));
@@ -136,8 +135,7 @@ public final class SnapshotCommand {
     static final class ListSnapshots implements Callable<Integer> {
         @Mixin VolumeSession.Options options = new VolumeSession.Options();
 
-        @Option(names = "--json", description = "Print a JSON array.")
-        boolean json;
+        @Mixin final JsonOption json = new JsonOption();
 
         @Override
         public Integer call() throws Exception {
@@ -149,7 +147,7 @@ public final class SnapshotCommand {
                     reply.getSnapshotsList().stream()
                             .map(each -> ListedSnapshot.of(each, reply.getMayManage()))
                             .toList();
-            if (json) {
+            if (json.isSet()) {
                 JsonOutput.print(all);
                 return ExitCode.OK;
             }

@@ -16,6 +16,7 @@ import org.keelfs.base.Poll;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.InterruptNotice;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.session.VolumePath;
 import org.keelfs.cli.session.VolumeSession;
@@ -24,7 +25,6 @@ import org.keelfs.model.Attributes;
 import org.keelfs.wire.proto.ChangeProto.WatchEvent;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The command {@code keelfs watch}. */
@@ -46,8 +46,7 @@ public final class WatchCommand implements Callable<Integer> {
             description = "A directory on a mount, or a path in the volume.")
     String directory = "";
 
-    @Option(names = "--json", description = "Print each event as a line of JSON.")
-    boolean json;
+    @Mixin final JsonOption.Lines json = new JsonOption.Lines();
 
     /** As {@link VolumeEvent}. */
     record ListedEvent(
@@ -62,7 +61,7 @@ public final class WatchCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         VolumePath top = VolumePath.parse(directory);
-        Function<Object, String> jsonLine = json ? JsonOutput.lines() : null;
+        Function<Object, String> jsonLine = json.isSet() ? JsonOutput.lines() : null;
         try (var session = options.of(top).open("(watch)", Map.of())) {
             Supplier<List<VolumeEvent>> events = session.snapshots().watch();
             Attributes found = session.files().attributes(VolumePath.text(top.names()));

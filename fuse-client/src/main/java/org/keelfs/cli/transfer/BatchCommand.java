@@ -17,6 +17,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.session.VolumeSession;
 import org.keelfs.client.transfer.NameChange;
@@ -27,7 +28,6 @@ import org.keelfs.model.InodeId;
 import org.keelfs.report.Units;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The command {@code keelfs batch}. */
@@ -54,8 +54,7 @@ public final class BatchCommand implements Callable<Integer> {
     @Parameters(paramLabel = "FILE", description = "One change in each line; - is standard input.")
     String file = "";
 
-    @Option(names = "--json", description = "Print each result as a line of JSON.")
-    boolean json;
+    @Mixin final JsonOption.Lines json = new JsonOption.Lines();
 
     /**
      * @param errno 0 for success
@@ -65,7 +64,7 @@ public final class BatchCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         List<NameChange> changes = read();
-        Function<Object, String> jsonLine = json ? JsonOutput.lines() : null;
+        Function<Object, String> jsonLine = json.isSet() ? JsonOutput.lines() : null;
         long failures = 0;
         try (var session = options.open("(batch)", Volume.SETTINGS)) {
             var tree = new Volume(session.fileSystem(), session.call(), InodeId.ROOT);

@@ -12,6 +12,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
 import org.keelfs.cli.session.VolumePath;
@@ -25,7 +26,6 @@ import org.keelfs.model.Name;
 import org.keelfs.report.Units;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The command {@code keelfs versions}. */
@@ -42,8 +42,7 @@ public final class VersionsCommand implements Callable<Integer> {
     @Parameters(paramLabel = "FILE", description = "A path on a mount, or in the volume.")
     String file = "";
 
-    @Option(names = "--json", description = "Print a JSON array.")
-    boolean json;
+    @Mixin final JsonOption json = new JsonOption();
 
     /**
      * A line of the output. Size and mtime are null without a file.
@@ -71,7 +70,7 @@ public final class VersionsCommand implements Callable<Integer> {
         if (versions.stream().allMatch(each -> each.change().equals(REFUSED))) {
             throw new CliException(ExitCode.REFUSED, path + ": permission denied");
         }
-        if (json) {
+        if (json.isSet()) {
             JsonOutput.print(versions);
             return ExitCode.OK;
         }

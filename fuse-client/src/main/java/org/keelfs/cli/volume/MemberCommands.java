@@ -11,6 +11,7 @@ import org.keelfs.base.Printable;
 import org.keelfs.cli.host.SecretInput;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
 import org.keelfs.crypto.PrivateKeys;
@@ -18,6 +19,7 @@ import org.keelfs.wire.RightsCodec;
 import org.keelfs.wire.proto.KeysProto.MemberSlot;
 import org.keelfs.wire.proto.KeysProto.ReadKeysReply;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -114,8 +116,7 @@ final class MemberCommands {
         @Parameters(paramLabel = "VOLUME", description = VOLUME)
         String name = "";
 
-        @Option(names = "--json", description = "Print a JSON array.")
-        boolean json;
+        @Mixin final JsonOption json = new JsonOption();
 
         /**
          * @param needsGrant the owner's keys lack her secret, so the next revocation would drop her
@@ -128,7 +129,7 @@ final class MemberCommands {
             try (var volume = PrivateVolume.of(name)) {
                 members = list(volume);
             }
-            if (json) {
+            if (json.isSet()) {
                 JsonOutput.print(members);
                 return ExitCode.OK;
             }

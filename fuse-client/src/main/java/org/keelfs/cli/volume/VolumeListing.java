@@ -7,6 +7,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Plural;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
 import org.keelfs.cli.session.AdminConnection;
@@ -18,7 +19,6 @@ import org.keelfs.wire.proto.MetadataProto.VolumeReply;
 import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /**
@@ -87,8 +87,7 @@ public final class VolumeListing {
     static final class ListVolumes implements Callable<Integer> {
         @Mixin AdminOptions admin = new AdminOptions();
 
-        @Option(names = "--json", description = "Print a JSON array.")
-        boolean json;
+        @Mixin final JsonOption json = new JsonOption();
 
         @Override
         public Integer call() throws Exception {
@@ -96,7 +95,7 @@ public final class VolumeListing {
             try (var server = admin.connectAsAdminOrPerson()) {
                 all = all(server);
             }
-            if (json) {
+            if (json.isSet()) {
                 JsonOutput.print(
                         Stream.concat(
                                         all.getVolumesList().stream()
@@ -132,8 +131,7 @@ public final class VolumeListing {
         @Parameters(paramLabel = "VOLUME", description = "Name of the volume.")
         String name = "";
 
-        @Option(names = "--json", description = "Print one JSON object.")
-        boolean json;
+        @Mixin final JsonOption json = new JsonOption();
 
         @Override
         public Integer call() throws Exception {
@@ -141,7 +139,7 @@ public final class VolumeListing {
             try (var server = admin.connectAsAdminOrPerson()) {
                 volume = ListedVolume.of(VolumeCommand.find(server, name), "active");
             }
-            if (json) {
+            if (json.isSet()) {
                 JsonOutput.print(volume);
                 return ExitCode.OK;
             }
