@@ -280,18 +280,7 @@ final class ClusterJoin implements Callable<Integer> {
         JoinClient.Admitted admitted = new JoinClient(invitation).ask(request.build());
         JoinReply reply = admitted.reply();
         X509Certificate authority = JoinClient.certificate(reply.getAuthority());
-        // A node counts as outdated until its certificates are replaced, so they come last.
-        for (Path config : outdatedNodes(files)) {
-            ConfigFiles.changeServer(config, admitted.leader(), membersOf(reply));
-        }
-        for (Path config : outdatedNodes(files)) {
-            PemFile.write(Path.of(ConfigFiles.setting(config, "ca")), authority);
-        }
-        var renewed = reply.getRenewedList().iterator();
-        for (Path file : expired.keySet()) {
-            PemFile.write(file, JoinClient.certificate(renewed.next()));
-            System.err.println("renewed " + file);
-        }
+        keepRenewed(files, admitted, expired.keySet());
         PemFile.write(files.paths().pki().resolve("ca.crt"), authority);
         keepNodes(files, admitted, fresh, nodeKeys);
         if (newServer != null) {
@@ -304,6 +293,25 @@ final class ClusterJoin implements Callable<Integer> {
             newServer.addToClient(reply);
         }
         printJoined(authority, reply, newClient);
+    }
+
+    /** A node counts as outdated until its certificates are replaced, so they come last. */
+    private void keepRenewed(ConfigFiles files, JoinClient.Admitted admitted, Set<Path> expired)
+            throws IOException {
+        JoinReply reply = admitted.reply();
+        for (Path config : outdatedNodes(files)) {
+            ConfigFiles.changeServer(config, admitted.leader(), membersOf(reply));
+        }
+        for (Path config : outdatedNodes(files)) {
+            PemFile.write(
+                    Path.of(ConfigFiles.setting(config, "ca")),
+                    JoinClient.certificate(reply.getAuthority()));
+        }
+        var renewed = reply.getRenewedList().iterator();
+        for (Path file : expired) {
+            PemFile.write(file, JoinClient.certificate(renewed.next()));
+            System.err.println("renewed " + file);
+        }
     }
 
     private void keepClient(

@@ -28,12 +28,6 @@ public final class FileState implements AutoCloseable {
     public final KernelPages pages = new KernelPages();
     public final KernelAttributes inKernel = new KernelAttributes(pages);
 
-    /**
-     * Where the last write on this mount has ended by the kernel's count, which misses the appends
-     * of other hosts. -1 unless that write was an append.
-     */
-    public volatile long appendEnd = -1;
-
     public final WriteErrors errors = new WriteErrors();
 
     /**

@@ -60,6 +60,12 @@ public final class KernelAttributes {
     private volatile @Nullable Attributes lastReply;
 
     /**
+     * Where the last write on this mount has ended by the kernel's count, which misses the appends
+     * of other hosts. -1 unless that write was an append.
+     */
+    public volatile long appendEnd = -1;
+
+    /**
      * @param pages of the same file
      */
     public KernelAttributes(KernelPages pages) {

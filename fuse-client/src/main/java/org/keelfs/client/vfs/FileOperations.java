@@ -251,7 +251,7 @@ final class FileOperations {
         boolean kernelHasSize = state.inKernel.areCurrent();
         boolean isAtEnd =
                 (state.ownedOrNull() instanceof OwnedFile file && file.size() == asked.offset)
-                        || (!kernelHasSize && asked.offset == state.appendEnd);
+                        || (!kernelHasSize && asked.offset == state.inKernel.appendEnd);
         int flags = open.appendFlags.correct(call, asked.flags, isAtEnd, kernelHasSize);
         int start = asked.source.position();
         long at =
@@ -265,7 +265,7 @@ final class FileOperations {
                                 flags,
                                 asked.killSuidGid,
                                 false));
-        state.appendEnd =
+        state.inKernel.appendEnd =
                 (flags & OpenFlags.APPEND) == 0 ? -1 : asked.offset + asked.source.limit() - start;
         open.appendFlags.onWritten(flags, () -> leases.watch(asked.inode));
         return at;

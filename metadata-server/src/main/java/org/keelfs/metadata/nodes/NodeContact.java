@@ -2,6 +2,7 @@ package org.keelfs.metadata.nodes;
 
 import org.jspecify.annotations.Nullable;
 import org.keelfs.rpc.RpcPeer;
+import org.keelfs.schema.NodeRow;
 
 /** Both directions between this server and a node. Confined to the service's executor. */
 final class NodeContact {
@@ -11,6 +12,9 @@ final class NodeContact {
     private @Nullable RpcPeer connection;
     private boolean closed;
     private int failedProbes;
+
+    /** The rack and host in the node's last registration with this server. */
+    NodeRow.@Nullable Location claimed;
 
     /** The connection that the node has made, or null. */
     @Nullable RpcPeer connection() {

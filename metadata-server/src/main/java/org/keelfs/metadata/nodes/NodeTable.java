@@ -103,7 +103,7 @@ public final class NodeTable {
     public static final class Node {
         private NodeRow row;
         private boolean registered;
-        private NodeRow.@Nullable Location claimed;
+
         private final NodeContact contact = new NodeContact();
         private final MissedChunks missed = new MissedChunks();
         private long heardNs;
@@ -159,7 +159,7 @@ public final class NodeTable {
 
         /** The location that the node has claimed to this server, if its row has another one. */
         public NodeRow.@Nullable Location unacceptedLocation() {
-            return row.location().equals(claimed) ? null : claimed;
+            return row.location().equals(contact.claimed) ? null : contact.claimed;
         }
 
         /** Whether the node has registered since this server started. */
@@ -242,7 +242,7 @@ public final class NodeTable {
 
     /** Notes the rack and host in a node's registration. They have no effect on placement. */
     public void onClaimed(NodeId id, NodeRow.Location location) {
-        Objects.requireNonNull(nodes.get(id)).claimed = location;
+        Objects.requireNonNull(nodes.get(id)).contact.claimed = location;
     }
 
     /** Writes the state of a node's comparisons into its row. Returns the row. */

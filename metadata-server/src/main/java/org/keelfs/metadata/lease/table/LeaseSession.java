@@ -22,14 +22,11 @@ final class LeaseSession {
     /** Recalled leases, the oldest recall first. */
     final Map<Leasable, HeldLease> recalled = new LinkedHashMap<>();
 
+    final FlushProgress progress = new FlushProgress();
+
     long heardNs;
-    long progress;
-    long progressNs;
     long recallsSentNs;
     boolean reclaiming;
-
-    /** Whether the session is below the role root, and so is not trusted to report its progress. */
-    boolean limited;
 
     /** Since when other sessions need file locks of this one; null: they need none. */
     @Nullable Long wantedNs;
@@ -42,11 +39,25 @@ final class LeaseSession {
     /** The end of the session is being recorded. */
     boolean evicting;
 
+    /** Progress in answering recalls, which postpones the session's suspension. */
+    static final class FlushProgress {
+        /** The counter in the session's last renewal. */
+        long reported;
+
+        /** When the session last made progress. */
+        long atNs;
+
+        /**
+         * Whether the session is below the role root, so that its progress counts only for a while.
+         */
+        boolean isDistrusted;
+    }
+
     LeaseSession(SessionId id, long silenceNs, long nowNs) {
         this.id = id;
         this.silenceNs = silenceNs;
         heardNs = nowNs;
-        progressNs = nowNs;
+        progress.atNs = nowNs;
     }
 
     /** Number of leases that are not recalled. */
@@ -111,7 +122,7 @@ final class LeaseSession {
         // A session without a renewal since the recall is silent, not stuck.
         return recalled.isEmpty() || condemned || heardNs < oldestRecallNs()
                 ? Long.MAX_VALUE
-                : Math.max(oldestRecallNs(), progressNs) + config.stallNs();
+                : Math.max(oldestRecallNs(), progress.atNs) + config.stallNs();
     }
 
     long repeatDeadlineNs(LeaseTableConfig config) {

@@ -84,7 +84,7 @@ public final class LeaseTable {
      * {@link #LIMITED_RECALL_NS_MAX} by returning other leases.
      */
     public void limit(SessionId session) {
-        Objects.requireNonNull(sessions.get(session)).limited = true;
+        Objects.requireNonNull(sessions.get(session)).progress.isDistrusted = true;
     }
 
     /**
@@ -134,10 +134,10 @@ public final class LeaseTable {
         }
         s.heardNs = nowNs;
         s.wantedNs = null;
-        if (isExcused(s, progress != s.progress, nowNs, out)) {
+        if (isExcused(s, progress != s.progress.reported, nowNs, out)) {
             noteProgress(s, nowNs);
         }
-        s.progress = progress;
+        s.progress.reported = progress;
         if (reclaimed && s.reclaiming) {
             s.reclaiming = false;
             maybeEndGrace();
@@ -515,7 +515,7 @@ public final class LeaseTable {
      */
     private void noteReturn(HeldLease lease, long nowNs) {
         LeaseSession session = lease.session;
-        if (!session.limited
+        if (!session.progress.isDistrusted
                 || (lease.recallKeep != null
                         && nowNs - session.oldestRecallNs() < LIMITED_RECALL_NS_MAX)) {
             noteProgress(session, nowNs);
@@ -525,7 +525,7 @@ public final class LeaseTable {
     /** In a full table, progress does not excuse a session that keeps many recalled leases. */
     private void noteProgress(LeaseSession session, long nowNs) {
         if (!isFull() || session.recalled.size() <= EXCUSED_RECALLS_MAX) {
-            session.progressNs = nowNs;
+            session.progress.atNs = nowNs;
         }
     }
 
@@ -666,7 +666,7 @@ public final class LeaseTable {
         if (sessions.get(id) instanceof LeaseSession s) {
             s.suspension.stage = Suspension.Stage.NONE;
             s.heardNs = nowNs;
-            s.progressNs = nowNs;
+            s.progress.atNs = nowNs;
         }
     }
 
@@ -708,7 +708,9 @@ public final class LeaseTable {
      */
     private long reclaimDeadlineNs(LeaseSession session) {
         return Math.min(
-                restartedNs + (session.limited ? 1 : RECLAIM_TERMS_MAX) * session.silenceNs,
+                restartedNs
+                        + (session.progress.isDistrusted ? 1 : RECLAIM_TERMS_MAX)
+                                * session.silenceNs,
                 session.heardNs + session.silenceNs);
     }
 
