@@ -13,6 +13,12 @@ import org.jspecify.annotations.Nullable;
  */
 public interface StoreRestorer {
     /**
+     * The working directory of a restore that replaces the certificate authority, below the
+     * server's data-dir. If the command is killed, it stays, and keeps the server from starting.
+     */
+    String NEW_AUTHORITY_DIRECTORY = "new-authority-in-progress";
+
+    /**
      * Checks a copy of a database, and makes it that of a single server. All counters jump, all
      * sessions end, and the server will delete nothing before a repair. The changes are durable on
      * return. An exception says in one line why the copy is of no use.

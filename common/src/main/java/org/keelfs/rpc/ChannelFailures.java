@@ -117,6 +117,11 @@ final class ChannelFailures {
         while (t.getCause() != null) {
             t = t.getCause();
         }
-        return "certificate: " + t.getMessage();
+        boolean isForeign = String.valueOf(t.getMessage()).contains("trust anchors");
+        return "certificate: "
+                + t.getMessage()
+                + (isForeign
+                        ? " (it is of another cluster, or one side must join again under a new authority)"
+                        : "");
     }
 }

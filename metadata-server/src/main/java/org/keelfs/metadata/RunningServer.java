@@ -12,6 +12,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import org.keelfs.backup.StoreRestorer;
 import org.keelfs.config.TlsFiles;
 import org.keelfs.metadata.service.ServerDisk;
 import org.keelfs.process.DaemonProcess;
@@ -133,6 +134,12 @@ public final class RunningServer implements AutoCloseable {
             throw new IOException(
                     "store " + directory + " is in use by another process",
                     new OverlappingFileLockException());
+        }
+        Path unfinished = directory.resolve(StoreRestorer.NEW_AUTHORITY_DIRECTORY);
+        if (Files.exists(unfinished)) {
+            throw new IOException(
+                    "`keelfs metadata restore --new-authority` was interrupted, as %s shows: run it again"
+                            .formatted(unfinished));
         }
     }
 

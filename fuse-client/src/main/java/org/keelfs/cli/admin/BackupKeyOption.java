@@ -65,7 +65,7 @@ public final class BackupKeyOption {
         if (key == null || !key.id().equals(id)) {
             throw new CliException(
                     ExitCode.REFUSED,
-                    "%s needs the backup key %s, and %s %s: name the key with --key-file"
+                    "%s needs the backup key %s, and %s %s: name the key with --key-file; earlier keys are in backup.key.until-*"
                             .formatted(
                                     backup,
                                     id,

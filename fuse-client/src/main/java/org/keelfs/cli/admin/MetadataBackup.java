@@ -111,7 +111,9 @@ final class MetadataBackup implements Callable<Integer> {
                     ExitCode.USAGE,
                     releases
                             ? "--release takes no file, and no option of a backup"
-                            : "name a new file, or a directory");
+                            : verifies
+                                    ? "name the backup file to verify"
+                                    : "name a new file, or a directory");
         }
         if (releases) {
             try (var server = admin.connect()) {

@@ -5,6 +5,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -25,6 +26,7 @@ import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.PasswordRotation;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.InterruptNotice;
 import org.keelfs.config.ConfigException;
 import org.keelfs.crypto.BackupKey;
 import org.keelfs.crypto.GeneratedPassword;
@@ -156,7 +158,9 @@ final class MetadataRestore implements Callable<Integer> {
             key = keyFile.verify(source, files.paths(), unencrypted);
         } else if (!DataDirectory.hasDatabase(source)) {
             throw new CliException(
-                    ExitCode.USAGE, source + " is not the data-dir of a metadata server");
+                    ExitCode.USAGE,
+                    source
+                            + " is not the data-dir of a metadata server: name such a directory, or one backup file");
         } else if (isNewHost) {
             throw new CliException(
                     ExitCode.USAGE,
@@ -184,9 +188,13 @@ final class MetadataRestore implements Callable<Integer> {
      */
     private void restore(ConfigFiles files, String process, Path owned) throws IOException {
         Path data = dataDirectory(files, process).toAbsolutePath();
-        Path unpacked = data.resolve("restore-in-progress");
+        Path plain = data.resolve("restore-in-progress");
+        Path unpacked = newAuthority ? data.resolve(StoreRestorer.NEW_AUTHORITY_DIRECTORY) : plain;
+        FileTrees.delete(plain);
         FileTrees.delete(unpacked);
-        try {
+        try (var _ =
+                new InterruptNotice(
+                        "the restore is not complete: run the command again", Duration.ZERO)) {
             DataDirectory.makePrivate(unpacked);
             unpack(unpacked);
             var server = new RestoredHost(files, process, unpacked, host, newAuthority);

@@ -87,6 +87,8 @@ final class TheftTest {
         String restore = page.take("metadata restore").replace("/var/lib/keelfs", "data");
         assertFails(RESTORED, restore, "stop it first");
         stopAll();
+        assertEquals(KILLED, killAtStep(RESTORED, restore, 2).exitCode());
+        assertFails(RESTORED, "keelfs cluster run", "was interrupted");
         String report = killAtEachStep(RESTORED, () -> restore).orThrow();
         assertTrue(
                 report.contains("alice, bob") && report.contains("private volume diary"), report);
@@ -165,7 +167,7 @@ final class TheftTest {
         page.run(RESTORED, "cluster revoke host1-node1");
         page.run(RESTORED, "node remove");
         page.run(RESTORED, "fsck");
-        sh(RESTORED, page.take("metadata backup").replace("/var/backups/keelfs", "../new.backup"));
+        sh(RESTORED, page.take("metadata backup").replace("/var/backups/keelfs/", "../new.backup"));
         sh(
                 RESTORED,
                 "as laptop login '%s' --generate-password"
@@ -367,20 +369,24 @@ final class TheftTest {
      */
     private Shell.Result killAtEachStep(int host, Supplier<String> command) {
         for (int step = 1; ; step++) {
-            String script =
-                    """
-                    keelfs() { exec strace -f -qq -o /dev/null -e trace=/^rename -e inject=/^rename:signal=KILL:when=%d "$KEELFS" "$@" --dir "$PWD"; }
-                    : >said; (%s) 2>said & tracer=$!
-                    while kill -0 $tracer 2>/dev/null && ! grep -q 'joined the cluster\\|joined already' said; do sleep 0.1; done
-                    cat said >&2; if ! grep -q joined said; then wait $tracer; else kill $(pgrep -P $tracer) || true; wait $tracer || true; fi
-                    """;
-            Shell.Result result = hosts.shell(host, script.formatted(step, command.get()));
+            Shell.Result result = killAtStep(host, command.get(), step);
             if (result.exitCode() != KILLED) {
                 result.orThrow();
                 assertTrue(step > 3, "killed too rarely: " + step);
                 return result;
             }
         }
+    }
+
+    private Shell.Result killAtStep(int host, String command, int step) {
+        String script =
+                """
+                    keelfs() { exec strace -f -qq -o /dev/null -e trace=/^rename -e inject=/^rename:signal=KILL:when=%d "$KEELFS" "$@" --dir "$PWD"; }
+                    : >said; (%s) 2>said & tracer=$!
+                    while kill -0 $tracer 2>/dev/null && ! grep -q 'joined the cluster\\|joined already' said; do sleep 0.1; done
+                    cat said >&2; if ! grep -q joined said; then wait $tracer; else kill $(pgrep -P $tracer) || true; wait $tracer || true; fi
+                    """;
+        return hosts.shell(host, script.formatted(step, command));
     }
 
     private String disk(int host) throws IOException {

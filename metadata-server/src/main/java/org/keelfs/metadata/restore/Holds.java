@@ -112,7 +112,7 @@ public final class Holds {
     public static String inexact(BackupState state) {
         long id = state.getRestore().getHold();
         if (id == 0) {
-            return "this copy held no chunks, so files may be lost or have later bytes";
+            return "no hold protected the chunks of this copy, so a file that has changed since may be lost or have later bytes";
         }
         return state.getHoldsList().stream()
                 .filter(hold -> hold.getId() == id && hold.getState() == State.CONFIRMED)

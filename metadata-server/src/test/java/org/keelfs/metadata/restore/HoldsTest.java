@@ -76,7 +76,7 @@ final class HoldsTest {
         tables.putXattr(InodeId.ROOT, new XattrRow(Name.of("user.later"), new byte[1]));
         new HoldStep.BeginRestore(true).apply(tables);
         merge(2, 1L, 2L);
-        assertTrue(Holds.inexact(Holds.state(tables)).contains("held no chunks"));
+        assertTrue(Holds.inexact(Holds.state(tables)).contains("no hold protected"));
         assertEquals(List.of(1L), Holds.list(Holds.state(tables)).getIdsList());
     }
 
