@@ -113,7 +113,7 @@ final class Redirections {
     /** The constructors whose objects the simulator can get from {@code VirtualProcess.newest}. */
     static final Set<String> WATCHED =
             Set.of(
-                    "org/keelfs/lease/LeaseTable.<init>",
+                    "org/keelfs/metadata/lease/table/LeaseTable.<init>",
                     "org/keelfs/client/lease/Leases.<init>",
                     "org/keelfs/client/meta/MetadataSession.<init>",
                     "org/keelfs/metadata/join/JoinPort.<init>");
