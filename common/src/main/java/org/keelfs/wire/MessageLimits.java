@@ -164,7 +164,10 @@ public final class MessageLimits {
     /** Mounts of one answer to STATUS; up to 13 kB each, usually 300 bytes. */
     public static final int MOUNTS_SHOWN_MAX = 256;
 
-    /** Bytes of these mounts together. */
+    /** Bytes of one node in a status, so that the most nodes fit into the reply. */
+    public static final int NODE_SHOWN_BYTES_MAX = 1_500;
+
+    /** Bytes of the mounts in a status together. */
     public static final int MOUNTS_SHOWN_BYTES_MAX = 1 << 20;
 
     /** Leases and locks of one answer to EXPLAIN. */

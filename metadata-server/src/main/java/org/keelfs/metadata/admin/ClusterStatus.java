@@ -50,6 +50,9 @@ import org.keelfs.wire.proto.SnapshotProto.SnapshotCounts;
  * Confined to the service's executor.
  */
 public final class ClusterStatus {
+    /** The limit of the field cut_off_mount, with its tag and length. */
+    private static final int CUT_OFF_MOUNT_BYTES_MAX = 260;
+
     private static final long RECALLS_SHOWN_NS = TimeUnit.MINUTES.toNanos(10);
 
     private final MetadataLog log;
@@ -136,6 +139,7 @@ public final class ClusterStatus {
         nodes.all().stream()
                 .filter(node -> !node.row().gone())
                 .map(node -> node(node, now, leaving))
+                .map(ClusterStatus::shortened)
                 .forEach(reply::addNodes);
         if (log.read(tables -> tables.authority().backupKey()) instanceof byte[] key) {
             reply.setBackupKeyId(new BackupKey(key).id());
@@ -240,6 +244,14 @@ public final class ClusterStatus {
             return nodes.answers(row.id(), nowNs) ? NodeState.UP : NodeState.UNREACHABLE;
         }
         return leaving.contains(row.id()) ? NodeState.HEALING_AWAY : NodeState.SILENT;
+    }
+
+    /** Leaves out an overlong claimed location. The name of a cut-off mount is added later. */
+    private static NodeStatus shortened(NodeStatus node) {
+        int bytes = node.getSerializedSize() + CUT_OFF_MOUNT_BYTES_MAX;
+        return node.hasClaimedRack() && bytes > MessageLimits.NODE_SHOWN_BYTES_MAX
+                ? node.toBuilder().setClaimedRack("...").setClaimedHostname("...").build()
+                : node;
     }
 
     private NodeStatus node(NodeTable.Node node, long nowNs, Set<NodeId> leaving) {
