@@ -65,9 +65,10 @@ final class LockOperations {
             }
             return;
         }
+        boolean mayRepeat = lock.flock() && !locks.isLocking(inode, handle);
         if (!locks.tryLock(want)) {
             beforeAsking(call, inode);
-            lockAtServer(want);
+            lockAtServer(want, mayRepeat);
         }
     }
 
@@ -75,8 +76,11 @@ final class LockOperations {
      * Repeats a refused flock for a moment. The kernel reports the last close(2) of a file only
      * after that call has returned, so the lock of another mount may be about to end. fcntl locks
      * end within close(2), and databases poll with them.
+     *
+     * @param mayRepeat false for a conversion. Its first attempt releases the old lock, so a later
+     *     success would hide from the program that another one may have written meanwhile
      */
-    private void lockAtServer(LockWant want) {
+    private void lockAtServer(LockWant want, boolean mayRepeat) {
         long beganNs = System.nanoTime();
         for (long pauseNs = FIRST_PAUSE_NS; ; pauseNs *= 2) {
             try {
@@ -84,7 +88,7 @@ final class LockOperations {
                 return;
             } catch (FsException e) {
                 long leftNs = RELEASE_NS - (System.nanoTime() - beganNs);
-                if (e.errno() != Errno.EAGAIN || want.kind() != LockKind.FLOCK || leftNs <= 0) {
+                if (e.errno() != Errno.EAGAIN || !mayRepeat || leftNs <= 0) {
                     throw e;
                 }
                 Poll.pause(Duration.ofNanos(Math.min(pauseNs, leftNs)));

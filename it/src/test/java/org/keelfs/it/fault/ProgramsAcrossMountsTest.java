@@ -116,6 +116,33 @@ final class ProgramsAcrossMountsTest {
         assertEquals("a lock that is held is refused\n", shell(script));
     }
 
+    @Test
+    void aFlockConversionWithoutWaitingLetsNoWriterIn() {
+        String script =
+                """
+                python3 - $A/converted $B/converted <<'END'
+                import fcntl, os, sys, threading, time
+                here, there = (os.open(path, os.O_RDWR | os.O_CREAT) for path in sys.argv[1:])
+                written = []
+                def write():
+                    time.sleep(0.05)
+                    fcntl.flock(there, fcntl.LOCK_EX)
+                    written.append("a writer came between")
+                    fcntl.flock(there, fcntl.LOCK_UN)
+                fcntl.flock(here, fcntl.LOCK_SH)
+                fcntl.flock(there, fcntl.LOCK_SH)
+                threading.Thread(target=write).start()
+                try:
+                    fcntl.flock(here, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                    print(*written, end="")
+                except BlockingIOError:
+                    pass
+                os.close(here)
+                END
+                """;
+        assertEquals("", shell(script));
+    }
+
     /** RWF_NOAPPEND needs Linux 6.9. */
     @Test
     void theAppendFlagsOfPwritev2Count() {
