@@ -136,7 +136,7 @@ final class DocumentTest {
 
     @Test
     void theIndexListsEveryPageOfOperations() {
-        String index = FILES.getOrDefault("docs/OPERATIONS.md", "");
+        String index = FILES.getOrDefault("docs/README.md", "");
         assertEquals(
                 List.of(),
                 FILES.keySet().stream()

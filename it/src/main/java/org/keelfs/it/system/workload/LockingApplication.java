@@ -34,7 +34,7 @@ import org.keelfs.model.Name;
  * write, fsync, unlock. It takes no turns, so the file system's locks are its only protection.
  *
  * <p>The file is a set of bits, and each update sets a new one. The invariant is that of
- * docs/operations/pauses.md: <b>an update that was acknowledged after fsync is never lost</b>,
+ * docs/operations/outages.md: <b>an update that was acknowledged after fsync is never lost</b>,
  * whichever host disappears at whichever step. In particular, a host that returns must not replace
  * the file with a copy that it has read under a lock that it has lost since.
  *
