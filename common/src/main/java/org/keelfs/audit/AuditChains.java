@@ -24,11 +24,13 @@ import org.keelfs.wire.proto.AuditProto.AuditSource;
 import org.keelfs.wire.proto.AuditProto.AuditUsage;
 
 /**
- * The audit log in the tables: two hash chains of records with one numbering. A holder that has
- * used up its share of a day writes to the second chain. So a flood pushes out only records of
+ * Stores the audit log in the metadata tables, as two hash chains of records that share one
+ * sequence of numbers. The log has a size limit, so a client could try to push out evidence by
+ * flooding it. Once a certificate holder has used up its daily share of the log, its records
+ * therefore go to the second (overflow) chain, so that a flood displaces only the records of
  * floods.
  *
- * <p>No row is trusted to be readable: a damaged log must not stop the file system.
+ * <p>Any row may be unreadable, because a damaged log must not stop the file system.
  */
 public record AuditChains(AuditTables rows) {
     /** The index of the chain that normally takes the records. */
@@ -41,33 +43,36 @@ public record AuditChains(AuditTables rows) {
 
     static final int HASH_BYTES = 32;
 
-    /** The limit until a server has set its own. */
+    /** The size limit of the log until a server has set its own. */
     private static final long LIMIT_BYTES = 1L << 30;
 
     /**
-     * A holder gets this part of the limit for each day. The overflow is sure of a quarter. So one
-     * holder needs 8 days to replace the main chain.
+     * A certificate holder may write 1/16 of the size limit per day. The overflow chain is
+     * guaranteed a quarter of the limit, so one holder needs 8 days to replace the main chain.
      */
     private static final int DAILY_SHARE = 16;
 
     private static final int OVERFLOW_SHARE = 4;
 
     /**
-     * A uid gets this part of the share also if others have used it up. All uids together get half
-     * a share more.
+     * Each uid may write 1/8 of its holder's share even if other uids have used up that share. In
+     * total, this can exceed the share by half.
      */
     private static final int UID_SHARE = 8;
 
-    /** A full log drops this part of its limit at once, so that few records need a scan. */
+    /** A full log drops 1/64 of its size limit at once, so that few appends need a scan. */
     private static final int DROPPED_SHARE = 64;
 
     private static final int DROPPED_ROWS_MAX = 1_024;
     private static final long DROPPED_BYTES_MAX = 4 << 20;
 
-    /** An alert lasts for this long. */
+    /** How long an alert stays active. */
     private static final long ALERT_MS = 600_000;
 
-    /** A new cluster is filled and tried in this time, and so gets its first usual counts. */
+    /**
+     * Initial period in which a new cluster is loaded and tried out, which establishes its first
+     * baseline of activity.
+     */
     private static final long FIRST_DAY_MS = 86_400_000;
 
     private static final int ALERTS_MAX = 64;
@@ -84,8 +89,8 @@ public record AuditChains(AuditTables rows) {
                         parse(rows.state(USAGE + stamp.who()), 0, AuditUsage.getDefaultInstance()),
                         stamp.timeMs());
         long share = head.getLimitBytes() / DAILY_SHARE;
-        // Reports and failures cost their author nothing, so they leave half of the share to the
-        // rest.
+        // Reported events and failed calls cost their author nothing, so they may use only half of
+        // the share.
         long room = events.stream().allMatch(AuditChains::isCheap) ? share / 2 : share;
         long before = usage.bytes();
         Map<Boolean, List<AuditEvent>> inMain =
@@ -135,8 +140,8 @@ public record AuditChains(AuditTables rows) {
     }
 
     /**
-     * Whether the log began less than a day ago. A new holder gets no such day: the thief of an
-     * invitation would have it too.
+     * Returns whether the log began less than a day ago. A new certificate holder gets no grace
+     * period of its own, because someone who stole an invitation would get it too.
      */
     private boolean isFirstDay(AuditStamp stamp) {
         AuditRecord first = record(1);
@@ -145,8 +150,8 @@ public record AuditChains(AuditTables rows) {
     }
 
     /**
-     * Whether an event is the word of a mount, or a call that has failed. A client can cause any
-     * number of these.
+     * Returns whether an event was merely reported by a mount, or is a failed call. A client can
+     * cause any number of these.
      */
     public static boolean isCheap(AuditEvent event) {
         return event.getSource() == AuditSource.REPORTED_BY_MOUNT || event.getErrno() != 0;
@@ -163,8 +168,9 @@ public record AuditChains(AuditTables rows) {
     }
 
     /**
-     * Sets the limit when a server begins to lead. Checks the beginnings of the chains first: the
-     * next record would vouch for them.
+     * Sets the size limit when a server becomes the leader. First checks that no records were
+     * removed from the start of the chains, because the next record would otherwise certify the
+     * removal.
      */
     public void begin(long limitBytes, long nowMs) {
         AuditHead head = head();
@@ -180,22 +186,31 @@ public record AuditChains(AuditTables rows) {
         }
     }
 
-    /** The last record of each chain, for the marks that nodes keep. */
+    /**
+     * Returns the last record of each chain, for the signed log positions (marks) that storage
+     * nodes keep.
+     */
     public List<AuditPoint> points() {
         return head().getChainsList().stream().map(AuditChainEnds::getLast).toList();
     }
 
-    /** The number of the last record that the main chain has dropped; 0: there is none. */
+    /**
+     * Returns the number of the last record that the main chain has dropped, or 0 if it has dropped
+     * none.
+     */
     public long lastDropped() {
         return head().getChains(MAIN).getDropped().getRecord();
     }
 
-    /** The number of the newest record; 0: there is none. */
+    /** Returns the number of the newest record, or 0 if there is none. */
     public long lastNumber() {
         return lastNumber(head());
     }
 
-    /** The newest of these former {@link #points} that the log contradicts; 0: none. */
+    /**
+     * Checks an earlier result of {@link #points} against the log. Returns the number of the newest
+     * of these records that is missing or has another hash, or 0 if there is none.
+     */
     public long contradicted(List<AuditPoint> points) {
         AuditHead head = head();
         long newest = 0;
@@ -211,7 +226,7 @@ public record AuditChains(AuditTables rows) {
         return newest;
     }
 
-    /** The alerts that still last. */
+    /** Returns the alerts that are still active. */
     public List<AuditAlert> alerts(long nowMs) {
         return parse(rows.state(ALERTS), 0, AuditAlerts.getDefaultInstance())
                 .getAlertsList()
@@ -250,7 +265,7 @@ public record AuditChains(AuditTables rows) {
         rows.putState(ALERTS, lasting.build().toByteArray());
     }
 
-    /** Returns the bytes of the new row. */
+    /** Appends a record to a chain, and returns the size of the new row in bytes. */
     private long put(AuditHead.Builder head, int chain, AuditRecord.Builder record) {
         dropOldest(head);
         AuditChainEnds ends = head.getChains(chain);
@@ -292,7 +307,7 @@ public record AuditChains(AuditTables rows) {
         head.setChains(chain, ends);
     }
 
-    /** Returns the stored first and last position of each chain. */
+    /** Returns, for each chain, the positions of its last dropped record and of its last record. */
     public AuditHead head() {
         AuditHead head = parse(rows.state(HEAD), 0, AuditHead.getDefaultInstance());
         if (head.getChainsCount() == CHAINS) {
@@ -326,7 +341,7 @@ public record AuditChains(AuditTables rows) {
         return ByteString.copyFrom(value, 0, Math.min(HASH_BYTES, value.length));
     }
 
-    /** SHA-256 over the hash before, the number, and the record in this row. */
+    /** Computes SHA-256 over the previous hash, the record number, and the record in this row. */
     public static ByteString hash(ByteString before, long number, byte[] value) {
         try {
             MessageDigest digest = MessageDigest.getInstance("SHA-256");
@@ -340,7 +355,7 @@ public record AuditChains(AuditTables rows) {
         }
     }
 
-    /** The record in a row. An unreadable one is empty. */
+    /** Parses the record in a row. Returns an empty record if the row is unreadable. */
     public static AuditRecord recordOf(byte[] value) {
         return parse(value, HASH_BYTES, AuditRecord.getDefaultInstance());
     }

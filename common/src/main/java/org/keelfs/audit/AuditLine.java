@@ -11,10 +11,10 @@ import org.keelfs.wire.proto.AuditProto.AuditSource;
  * An entry of the audit log, as the command line and the dashboard show it.
  *
  * @param time ISO 8601, UTC
- * @param uid null: the entry is not of one user
- * @param source "server": the server has seen it; "mount": the word of a mount
+ * @param uid null if the entry does not belong to a single user
+ * @param source "server" if the server observed the event, "mount" if a mount reported it
  * @param result "ok", or the name of an errno
- * @param count events that this entry stands for
+ * @param count number of events that this entry represents
  */
 public record AuditLine(
         long record,
@@ -30,7 +30,7 @@ public record AuditLine(
         String detail,
         String result,
         long count) {
-    /** The line of an event in a reply. */
+    /** Converts an event from a server's reply. */
     public static AuditLine of(AuditEvent event) {
         return new AuditLine(
                 event.getRecord(),

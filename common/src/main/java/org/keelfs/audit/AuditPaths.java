@@ -13,11 +13,12 @@ import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeRow;
 
 /**
- * Finds the paths of one volume's inodes, as VOLUME:/DIRECTORY/NAME. A file with several names gets
- * its first one. Lives for one command, and caches the paths of directories.
+ * Resolves the inodes of one volume to paths of the form VOLUME:/DIRECTORY/NAME, for the audit log.
+ * For a file with several hard links, the first link is used. An instance caches the paths of
+ * directories, and lives for one command.
  */
 public final class AuditPaths {
-    /** Bounds the work for one path. A deeper path loses its beginning. */
+    /** Limits the work for one path. The leading components of a deeper path are omitted. */
     private static final int DEPTH_MAX = 256;
 
     private final Tables tables;
@@ -29,7 +30,7 @@ public final class AuditPaths {
         this.volume = volume;
     }
 
-    /** Stands for the path of an inode that has none in this volume. */
+    /** Returns the placeholder for an inode that has no path in this volume. */
     public static String unknown(InodeId inode) {
         return "(inode " + Long.toUnsignedString(inode.value()) + ")";
     }
@@ -43,7 +44,7 @@ public final class AuditPaths {
         return path.indexOf('/') < 0 ? path + "/" : AuditTexts.shortened(path);
     }
 
-    /** The path of a name, which need not exist. */
+    /** Returns the path of a directory entry, which need not exist. */
     public String of(InodeId directory, Name name) {
         String above = find(directory);
         if (above != null) {
@@ -53,7 +54,7 @@ public final class AuditPaths {
                 (above == null ? unknown(directory) : above) + "/" + AuditTexts.name(name.bytes()));
     }
 
-    /** A directory has moved. */
+    /** Clears the cached paths. Called when a directory has moved. */
     void forget() {
         directories.clear();
     }

@@ -5,9 +5,9 @@ import org.keelfs.base.Clock;
 /**
  * The author and the time of a record in the audit log.
  *
- * @param who name in the certificate of a person or host
+ * @param who name in the certificate of a user or host
  * @param timeMs wall clock of the leader, milliseconds since 1970
- * @param diskFull only the reserve of the server's disk is left
+ * @param diskFull whether only the reserved space of the server's disk is left
  */
 public record AuditStamp(String who, long timeMs, boolean diskFull) {
     /**
@@ -16,12 +16,12 @@ public record AuditStamp(String who, long timeMs, boolean diskFull) {
      */
     static final String SERVER = "(server)";
 
-    /** A stamp with the present time. */
+    /** Creates an instance with the current time. */
     public static AuditStamp now(String who, Clock clock) {
         return new AuditStamp(who, clock.wallNs() / 1_000_000);
     }
 
-    /** A stamp on a disk with room. */
+    /** Creates an instance for a server whose disk is not full. */
     public AuditStamp(String who, long timeMs) {
         this(who, timeMs, false);
     }

@@ -7,7 +7,7 @@ import java.util.HexFormat;
 import org.keelfs.base.Printable;
 
 /**
- * Makes names and texts of others fit for the audit log: printable, unambiguous and short.
+ * Makes untrusted names and texts printable, unambiguous and short enough for the audit log.
  * Stateless.
  */
 public final class AuditTexts {
@@ -17,7 +17,10 @@ public final class AuditTexts {
     /** The limit of a text in audit.proto. */
     private static final int BYTES_MAX = 1_000;
 
-    /** Characters that a longer text keeps. Each has at most three bytes. */
+    /**
+     * Number of leading characters that are kept when a text is shortened. Each takes at most three
+     * bytes.
+     */
     private static final int HEAD_CHARS = 130;
 
     private static final int TAIL_CHARS = 200;
@@ -54,12 +57,12 @@ public final class AuditTexts {
         return b >= ' ' && b <= '~' && b != '/' && b != '\\';
     }
 
-    /** Any text, without control characters. */
+    /** Makes arbitrary text free of control characters, and shortens it if necessary. */
     public static String text(String text) {
         return shortened(Printable.of(text));
     }
 
-    /** A text that is too long loses its middle. */
+    /** Cuts out the middle of a text that is too long. */
     static String shortened(String text) {
         if (text.length() <= BYTES_MAX / 3
                 || text.getBytes(StandardCharsets.UTF_8).length <= BYTES_MAX) {

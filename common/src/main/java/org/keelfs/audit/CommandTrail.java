@@ -42,7 +42,9 @@ public final class CommandTrail {
     private final AuditPaths paths;
     private final List<AuditEvent> events = new ArrayList<>();
 
-    /** The event of the running command. Null: only a refusal of this command is recorded. */
+    /**
+     * The event of the running command, or null if the command is recorded only when it is refused.
+     */
     private AuditEvent.@Nullable Builder running;
 
     public CommandTrail(Tables tables, SessionRow session) {
@@ -51,7 +53,7 @@ public final class CommandTrail {
         this.paths = new AuditPaths(tables, session.volume());
     }
 
-    /** Whether this errno says that a right is missing. */
+    /** Returns whether this errno means that a permission is missing. */
     public static boolean isRefusal(int errno) {
         return errno == Errno.EACCES.number()
                 || errno == Errno.EPERM.number()
@@ -59,8 +61,8 @@ public final class CommandTrail {
     }
 
     /**
-     * Sets the user of an event. The uid is one that the session may speak for, whatever the mount
-     * claims.
+     * Sets the user of an event. Whatever the mount claims, the recorded uid is one that the
+     * session is allowed to act as.
      */
     public static void setUser(AuditEvent.Builder event, SessionRights rights, int claimed) {
         if (rights.isPerson() && !rights.uids().ranges().isEmpty()) {
@@ -78,7 +80,7 @@ public final class CommandTrail {
         }
     }
 
-    /** Notes the paths of a command before the command changes them. */
+    /** Records the paths of a command before the command changes them. */
     public void before(IssuedCommand issued) {
         running =
                 switch (issued.command()) {
@@ -104,7 +106,7 @@ public final class CommandTrail {
                 };
     }
 
-    /** Notes the result of the command of the last {@link #before}. */
+    /** Records the result of the command that was last passed to {@link #before}. */
     public void after(IssuedCommand issued, CommandResult result) {
         AuditEvent.Builder event = running;
         if (event == null && isRefusal(result.getErrno())) {
@@ -145,7 +147,10 @@ public final class CommandTrail {
         }
     }
 
-    /** Failures cost their author nothing, and must not use up the reserve of a full disk. */
+    /**
+     * Replaces failed events by counts, because failures cost their author nothing and must not use
+     * up the reserved space of a full disk.
+     */
     private void countFailures() {
         var counts = new LinkedHashMap<AuditEvent, Long>();
         for (AuditEvent event : events) {
@@ -195,7 +200,10 @@ public final class CommandTrail {
         return event(action).setPath(path);
     }
 
-    /** The last change names the action, and the detail has all of them. */
+    /**
+     * Builds the event for a change of attributes. If several change, the last one below names the
+     * action, and the detail lists them all.
+     */
     private AuditEvent.@Nullable Builder attributes(SetAttributesCommand c) {
         var detail = new StringJoiner(" ");
         String action =
@@ -230,7 +238,10 @@ public final class CommandTrail {
         return action == null ? null : event(action, c.inode()).setDetail(detail.toString());
     }
 
-    /** Write-backs and pins are the mount's bookkeeping, and no change by a user. */
+    /**
+     * Builds the event for a command that is recorded only if refused. Write-backs and pins are the
+     * mount's bookkeeping rather than changes by a user.
+     */
     private AuditEvent.@Nullable Builder refused(NamespaceCommand<?> command) {
         return switch (command) {
             case WriteBackCommand c -> event("write-back", c.inode());

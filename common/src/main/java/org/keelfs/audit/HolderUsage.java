@@ -10,8 +10,10 @@ import org.keelfs.wire.proto.AuditProto.AuditEvent;
 import org.keelfs.wire.proto.AuditProto.AuditUsage;
 
 /**
- * What one holder of a certificate has done lately: the bytes of its records today, and its counts
- * of reads, removals and refusals. Lives for one record.
+ * Tracks the recent activity of one certificate holder, so that the audit log can enforce the
+ * holder's daily share and raise an alert on unusual behaviour. It holds the size of today's
+ * records, and the counts of reads, removals and refusals. An instance lives while one record is
+ * appended.
  */
 final class HolderUsage {
     private static final long WINDOW_MS = 600_000;
@@ -20,15 +22,21 @@ final class HolderUsage {
     /** Today and the week before. */
     private static final int DAYS = 8;
 
-    /** An alert needs this many times the busiest window of the week, and more than this count. */
+    /**
+     * An alert requires this many times the count of the week's busiest window, and also more than
+     * {@code COUNT_MIN} events.
+     */
     private static final int FACTOR = 10;
 
     private static final long COUNT_MIN = 1_000;
 
-    /** The busiest uids of a holder, whose bytes are kept. */
+    /** Byte counts are stored only for this many of a holder's busiest uids. */
     private static final int UIDS_MAX = 64;
 
-    /** The server's reads and the mount's opens count apart: most files have both. */
+    /**
+     * Reads seen by the server and opens reported by the mount are counted separately, because most
+     * files have both.
+     */
     private static final List<String> KINDS = List.of("reads", "opens", "removals", "refusals");
 
     private final long window;
@@ -75,10 +83,10 @@ final class HolderUsage {
     }
 
     /**
-     * Counts a record. Returns an alert for each count that has just become unusual.
+     * Adds a record to the counts. Returns an alert for each count that has just become unusual.
      *
-     * @param isFirstDay whether the cluster is too new to have usual counts. Only refusals cause an
-     *     alert then, because they are no ordinary work
+     * @param isFirstDay whether the cluster is too new to have a baseline. Only refusals cause an
+     *     alert then, because they are not part of ordinary work
      */
     List<AuditAlert> add(
             AuditStamp stamp,
@@ -98,7 +106,8 @@ final class HolderUsage {
             if (kind >= 0) {
                 counts[kind] += 1 + event.getRepeats();
             } else if (event.getAction().equals("pack") && event.getErrno() == 0) {
-                // A packer reads each file, and may pack thousands of them in its first night.
+                // Erasure coding reads each file, and may process thousands of them in its first
+                // night.
                 int reads = KINDS.indexOf("reads");
                 counts[reads] = Math.max(0, counts[reads] - 1 - event.getRepeats());
             }

@@ -24,18 +24,19 @@ import org.keelfs.base.FileTrees;
 import org.keelfs.crypto.BackupKey;
 
 /**
- * The file of a backup: a line with the id of its {@link BackupKey}, an encrypted ZIP archive of a
- * directory, and a line with the SHA-256 of both. Without a key the first line is missing, and
- * unzip(1) reads the file. The constants name the files in the archive. Stateless.
+ * Reads and writes metadata backup files. A backup consists of a line with the id of its {@link
+ * BackupKey}, an encrypted ZIP archive of a directory, and a line with the SHA-256 of both. An
+ * unencrypted backup has no first line, and unzip(1) can read it. The constants name the files in
+ * the archive. Stateless.
  */
 public final class BackupFile {
     /** The directory with the database. */
     public static final String STORE = "store";
 
-    /** The certificate of the cluster's authority. */
+    /** The certificate of the cluster's CA. */
     public static final String AUTHORITY = "ca.crt";
 
-    /** The key of the authority. It is missing if certificates are issued by hand. */
+    /** The private key of the CA. It is missing if certificates are issued manually. */
     public static final String AUTHORITY_KEY = "ca.key";
 
     /** The configuration of the server that made the backup, without its paths. */
@@ -44,7 +45,10 @@ public final class BackupFile {
     /** The metadata servers at the time of the backup, as a MemberList. */
     public static final String MEMBERS = "members";
 
-    /** No name leaves the directory into which the archive is unpacked. */
+    /**
+     * The permitted entry names. None of them can escape the directory into which the archive is
+     * unpacked.
+     */
     private static final Pattern NAME = Pattern.compile("(store/)?[A-Za-z0-9][A-Za-z0-9._-]*");
 
     private static final String CHECKSUM = "\nKeelfs metadata backup, SHA-256 ";
@@ -56,9 +60,9 @@ public final class BackupFile {
     private BackupFile() {}
 
     /**
-     * Packs a directory. The stream stays open.
+     * Writes a directory to the stream as a backup. The stream stays open.
      *
-     * @param onRead gets the number of bytes that have been read from the directory so far
+     * @param onRead receives the number of bytes that have been read from the directory so far
      */
     public static void pack(
             Path directory, @Nullable BackupKey key, OutputStream out, LongConsumer onRead)
@@ -115,7 +119,10 @@ public final class BackupFile {
         }
     }
 
-    /** The {@link BackupKey#id} that a backup names. Null: it is not encrypted. */
+    /**
+     * Returns the {@link BackupKey#id} in a backup's first line, or null if the backup is not
+     * encrypted.
+     */
     public static @Nullable String keyId(Path file) throws IOException {
         try (InputStream in = Files.newInputStream(file)) {
             String line = new String(in.readNBytes(FIRST_LINE_BYTES), StandardCharsets.ISO_8859_1);
@@ -126,8 +133,8 @@ public final class BackupFile {
     }
 
     /**
-     * Decrypts a whole backup, and keeps nothing. Throws unless a holder of this key has written
-     * all of it.
+     * Decrypts a whole backup and discards the output. Throws unless all of it was written by a
+     * holder of this key.
      */
     public static void authenticate(Path file, BackupKey key) throws IOException {
         try (InputStream in = archive(file, key)) {
@@ -140,7 +147,7 @@ public final class BackupFile {
     /**
      * Unpacks a verified backup into an empty directory. The files are not synced.
      *
-     * @param key null: the backup is not encrypted
+     * @param key null if the backup is not encrypted
      */
     public static void unpack(Path file, @Nullable BackupKey key, Path directory)
             throws IOException {
@@ -170,7 +177,7 @@ public final class BackupFile {
         }
     }
 
-    /** Ends before the checksum. */
+    /** A stream that ends before the checksum line. */
     private static final class Limited extends FilterInputStream {
         private long left;
 

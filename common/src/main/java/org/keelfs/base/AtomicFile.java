@@ -12,19 +12,22 @@ import java.util.HexFormat;
 import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
 
-/** Writes files that have the old or the new content, whenever the host stops. */
+/**
+ * Replaces files atomically, so that a file has either its old or its new content after a crash.
+ */
 public final class AtomicFile {
 
     private AtomicFile() {}
 
     /**
-     * Writes a file beside the old one, and renames it. Content and name are durable on return.
+     * Writes a temporary file next to the target, and renames it. The content and the directory
+     * entry are durable on return.
      *
      * @param permissions as ls(1) shows them, for example {@code rw-------}
      */
     public static void write(Path file, byte[] content, String permissions) throws IOException {
-        // Each writer has a name of its own. Otherwise one could rename the unfinished file of
-        // another.
+        // Each writer uses its own temporary name. Otherwise one could rename the unfinished file
+        // of another.
         String own = HexFormat.of().toHexDigits(ThreadLocalRandom.current().nextLong());
         Path beside = file.resolveSibling(file.getFileName() + "." + own + ".new");
         try {
@@ -37,7 +40,8 @@ public final class AtomicFile {
     }
 
     private static void create(Path beside, byte[] content, String permissions) throws IOException {
-        // One open: the owner of the directory may put a symbolic link in the place of the file.
+        // Open the file only once, because the owner of the directory could replace it with a
+        // symbolic link.
         try (var channel =
                 FileChannel.open(
                         beside,
@@ -51,7 +55,7 @@ public final class AtomicFile {
         }
     }
 
-    /** Makes the content of a file durable, or the names in a directory. */
+    /** Makes the content of a file, or the entries of a directory, durable. */
     public static void fsync(Path path) throws IOException {
         try (var channel = FileChannel.open(path, StandardOpenOption.READ)) {
             channel.force(true);

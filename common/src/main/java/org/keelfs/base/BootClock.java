@@ -18,7 +18,10 @@ final class BootClock {
 
     private BootClock() {}
 
-    /** "Critical" is right here: the call never waits and may write into a heap array. */
+    /**
+     * Links clock_gettime as a critical function, which suits it because the call never blocks and
+     * may write into a heap array.
+     */
     @SuppressWarnings("restricted")
     private static MethodHandle link() {
         var linker = Linker.nativeLinker();

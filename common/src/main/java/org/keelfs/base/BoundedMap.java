@@ -4,8 +4,8 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 
 /**
- * A map with a maximum size. A further entry evicts the first one. Eviction is deterministic, so
- * state machines may use this map. Not thread-safe.
+ * A map with a maximum size. Adding an entry to a full map evicts the eldest one. Eviction is
+ * deterministic, so state machines may use this map. Not thread-safe.
  *
  * @param <K> the keys
  * @param <V> the values

@@ -8,8 +8,9 @@ import java.util.function.LongSupplier;
 import java.util.stream.LongStream;
 
 /**
- * The latest calls of this process, for {@code keelfs trace}. It records only while somebody reads.
- * Otherwise it has no memory, and costs a call one volatile read. Thread-safe.
+ * A ring buffer of the most recent FUSE calls and RPCs of this process, for {@code keelfs trace}.
+ * It records only while a reader is polling it. Otherwise it holds no memory, and costs each call
+ * one volatile read. Thread-safe.
  */
 public final class CallTrace {
     /** The trace that RPCs and the FUSE adapter write to. */
@@ -22,11 +23,11 @@ public final class CallTrace {
     static final long LISTEN_NS = 5_000_000_000L;
 
     /**
-     * A call that has ended.
+     * A completed call.
      *
      * @param startUs microseconds since 1970
      * @param layer "fuse" or "rpc"
-     * @param thread of the program; 0 for an RPC, and for a request of the kernel itself
+     * @param thread the application's thread; 0 for an RPC, and for a request of the kernel itself
      * @param subject the inode and its name or range, or the peer
      * @param result "ok", an errno or an RPC status
      */
@@ -40,11 +41,11 @@ public final class CallTrace {
             String result) {}
 
     /**
-     * Calls in the order of their ends.
+     * A page of calls, in order of completion.
      *
      * @param next the cursor of the following page
-     * @param missed calls before this page that were overwritten
-     * @param resumed the recording was off before this read
+     * @param missed number of calls before this page that were overwritten
+     * @param resumed whether the recording was off before this read
      */
     public record TracePage(List<Span> spans, long next, long missed, boolean resumed) {}
 
@@ -65,7 +66,10 @@ public final class CallTrace {
         this.nanoTime = nanoTime;
     }
 
-    /** Whether somebody listens. Check it before building the arguments of {@link #add}. */
+    /**
+     * Returns whether calls are being recorded. Check it before building the arguments of {@link
+     * #add}.
+     */
     public boolean isOn() {
         return on;
     }
@@ -107,9 +111,10 @@ public final class CallTrace {
     }
 
     /**
-     * Reads on, and starts or extends the recording. Several readers do not disturb each other.
+     * Returns the next calls, and starts or extends the recording. Several readers do not disturb
+     * each other.
      *
-     * @param cursor {@link TracePage#next}; negative: begin now
+     * @param cursor {@link TracePage#next} of the previous page, or a negative value to begin now
      */
     public synchronized TracePage read(long cursor, int countMax) {
         readNs = nanoTime.getAsLong();

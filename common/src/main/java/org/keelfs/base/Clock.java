@@ -1,13 +1,16 @@
 package org.keelfs.base;
 
-/** Time for drivers. State machines never read a clock: they get {@code nowNs} as an argument. */
+/**
+ * The source of time for drivers, the classes that perform I/O for a state machine. State machines
+ * never read a clock: they receive {@code nowNs} as an argument.
+ */
 public interface Clock {
     /** Monotonic nanoseconds of this process, like {@link System#nanoTime()}. */
     long nanoTime();
 
     /**
-     * Monotonic nanoseconds that also count while the host is suspended, unlike {@link #nanoTime}.
-     * Leases need this clock: the server does not wait for a suspended host.
+     * Monotonic nanoseconds that keep advancing while the host is suspended, unlike {@link
+     * #nanoTime}. Leases need this clock, because the server does not wait for a suspended host.
      */
     long sinceBootNs();
 

@@ -7,9 +7,9 @@ import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The deadlines of operations, by {@link System#nanoTime}. A deadline passes only after a whole
- * timeout without progress, so an operation on a slow link takes as long as its bytes need. The
- * timeout also begins again after a pause of this process. Thread-safe.
+ * Computes and checks the deadlines of operations, based on {@link System#nanoTime}. A fixed
+ * timeout would fail large transfers on a slow link, so a deadline expires only after a whole
+ * timeout without progress. The timeout also restarts after a pause of this process. Thread-safe.
  */
 public record Deadlines(long timeoutMs, TransferProgress progress) {
     /**
@@ -19,8 +19,8 @@ public record Deadlines(long timeoutMs, TransferProgress progress) {
     public static final long UNLIMITED_MS = 3_650L * 86_400_000;
 
     /**
-     * The longest single attempt: one RPC, or one round. An operation repeats it while servers are
-     * silent.
+     * The longest duration of a single attempt: one RPC, or one round. An operation retries while
+     * servers are unresponsive.
      */
     public static final long ATTEMPT_MAX_MS = 60_000;
 
@@ -42,7 +42,7 @@ public record Deadlines(long timeoutMs, TransferProgress progress) {
         return Math.max(deadlineNs - System.nanoTime(), timeoutMs * 1_000_000 - quietNs);
     }
 
-    /** The deadlines of single attempts, and of failures that no waiting cures. */
+    /** Returns the deadlines for single attempts, and for failures that waiting cannot resolve. */
     public Deadlines ofAttempts() {
         return new Deadlines(Math.min(timeoutMs, ATTEMPT_MAX_MS), progress);
     }
@@ -77,9 +77,9 @@ public record Deadlines(long timeoutMs, TransferProgress progress) {
     }
 
     /**
-     * Waits for the end of another thread's work, within the time limit of an operation.
+     * Waits for another thread's work to finish, within the time limit of an operation.
      *
-     * @param what names the work in the error
+     * @param what describes the work in the error message
      * @throws FsException EINTR if the thread is interrupted, EIO at the deadline
      */
     public void awaitEnd(Future<?> work, String what) {

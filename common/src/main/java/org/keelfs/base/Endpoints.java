@@ -1,15 +1,15 @@
 package org.keelfs.base;
 
-/** Writes a host and a port as one word. */
+/** Formats a host and a port as {@code host:port}. */
 public final class Endpoints {
     private Endpoints() {}
 
-    /** As in a URL: an IPv6 address stands in brackets (RFC 3986). */
+    /** Formats an endpoint as in a URL, with an IPv6 address in brackets (RFC 3986). */
     public static String of(String host, int port) {
         return of(host, Integer.toString(port));
     }
 
-    /** The same with a port from a configuration file. */
+    /** Formats an endpoint whose port is text from a configuration file. */
     public static String of(String host, String port) {
         return (host.contains(":") && !host.startsWith("[") ? "[" + host + "]" : host) + ":" + port;
     }

@@ -5,9 +5,10 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Something scarce that peers share: memory, connections or rows. A peer may take more only while
- * its share stays below the free rest. So one greedy peer gets half of the budget, two get a third
- * each, and there is always room for the next. Thread-safe.
+ * Divides a scarce resource, such as memory, connections or rows, among peers so that none can
+ * exhaust it. A peer may take more only as long as its share does not exceed what remains free. One
+ * greedy peer therefore gets half of the budget, two get a third each, and there is always capacity
+ * left for the next. Thread-safe.
  */
 public final class FairBudget {
     private final long budget;
@@ -36,7 +37,10 @@ public final class FairBudget {
         return room;
     }
 
-    /** Adds an amount that the peer has already. A negative amount is given back. */
+    /**
+     * Charges a peer for an amount that it already uses, without checking the budget. A negative
+     * amount is given back.
+     */
     public synchronized void takeAnyway(Object peer, long amount) {
         if (amount == 0) {
             return;
@@ -45,17 +49,17 @@ public final class FairBudget {
         total += amount;
     }
 
-    /** The peer does not use this amount any more. */
+    /** Returns to the budget an amount that the peer no longer uses. */
     public synchronized void giveBack(Object peer, long amount) {
         takeAnyway(peer, -amount);
     }
 
-    /** What one peer has. */
+    /** Returns the amount that one peer holds. */
     public synchronized long heldBy(Object peer) {
         return held.getOrDefault(peer, 0L);
     }
 
-    /** What all peers have. */
+    /** Returns the amount that all peers hold together. */
     public synchronized long total() {
         return total;
     }

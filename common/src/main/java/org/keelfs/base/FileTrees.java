@@ -13,7 +13,10 @@ import java.util.stream.Stream;
 public final class FileTrees {
     private FileTrees() {}
 
-    /** All paths of the tree, each directory before its content. Empty without the tree. */
+    /**
+     * Returns all paths of the tree, each directory before its content. The list is empty if the
+     * tree does not exist.
+     */
     public static List<Path> list(Path top) throws IOException {
         if (!Files.exists(top, LinkOption.NOFOLLOW_LINKS)) {
             return List.of();
@@ -30,7 +33,7 @@ public final class FileTrees {
         }
     }
 
-    /** Makes the content of one file durable, or the names in one directory. */
+    /** Makes the content of one file, or the entries of one directory, durable. */
     public static void sync(Path path) throws IOException {
         try (var channel = FileChannel.open(path, StandardOpenOption.READ)) {
             channel.force(true);

@@ -3,8 +3,9 @@ package org.keelfs.base;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An expected failure of a file-system operation. Without a stack trace: ENOENT is an answer, not
- * an accident. The message is for logs and the command line. The kernel sees only the number.
+ * An expected failure of a file-system operation. It has no stack trace, because an error such as
+ * ENOENT is a normal result. The message is for logs and the command line; the kernel sees only the
+ * errno.
  */
 public class FsException extends RuntimeException {
     private static final long serialVersionUID = 1L;
@@ -19,7 +20,7 @@ public class FsException extends RuntimeException {
         this(errno, message, null);
     }
 
-    /** For a failure that has a cause outside, for example a dead node. */
+    /** Creates an exception for a failure with an external cause, for example a dead node. */
     public FsException(Errno errno, String message, @Nullable Throwable cause) {
         super(message, cause, false, false);
         this.errno = errno;

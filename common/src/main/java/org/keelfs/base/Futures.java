@@ -19,7 +19,10 @@ public final class Futures {
         return at;
     }
 
-    /** All results together, in order, or a failure when all have ended. */
+    /**
+     * Returns a future of all results, in order. If any future fails, the result fails once all
+     * have completed.
+     */
     public static <T> CompletableFuture<List<T>> all(List<CompletableFuture<T>> futures) {
         return CompletableFuture.allOf(futures.toArray(CompletableFuture[]::new))
                 .thenApply(_ -> futures.stream().map(CompletableFuture::join).toList());

@@ -2,7 +2,10 @@ package org.keelfs.base;
 
 import com.google.errorprone.annotations.FormatMethod;
 
-/** Checks of rules that always hold, in production too. A broken rule is a bug, never an answer. */
+/**
+ * Checks conditions that must always hold. The checks run in production too. A violation is always
+ * a bug, never an expected result.
+ */
 public final class Invariant {
     private Invariant() {}
 
@@ -14,7 +17,10 @@ public final class Invariant {
         }
     }
 
-    /** The same with numbers in the message. The message is formatted only on failure. */
+    /**
+     * Throws {@link InvariantViolation} with a formatted message when the rule does not hold. The
+     * message is formatted only on failure.
+     */
     @FormatMethod
     @Contract("false, _, _ -> fail")
     public static void check(boolean holds, String format, Object... arguments) {

@@ -1,8 +1,8 @@
 package org.keelfs.base;
 
 /**
- * A bug. Servers log it and halt. A mount fails the operation with EIO, drops the lease and keeps
- * running.
+ * Signals a bug: an invariant does not hold. Servers log it and halt. A mount fails the operation
+ * with EIO, drops the lease and keeps running.
  */
 public final class InvariantViolation extends IllegalStateException {
     private static final long serialVersionUID = 1L;

@@ -32,9 +32,10 @@ public final class LockOrder {
     }
 
     /**
-     * Declares a wait for one of several things of a rank.
+     * Declares a wait for one of several resources of the same rank.
      *
-     * @param number the thread may hold those with lower numbers
+     * @param number orders the resources of a rank; the thread may already hold those with lower
+     *     numbers
      */
     public static void beforeWait(WaitRank rank, long number) {
         LockOrder held = OF_THREAD.get();

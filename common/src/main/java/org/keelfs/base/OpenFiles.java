@@ -5,7 +5,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.locks.LockSupport;
 
-/** The limit of this process for file descriptors. Stateless. */
+/**
+ * Provides the file descriptor limit of this process, and retries opens while descriptors are
+ * exhausted. Stateless.
+ */
 public final class OpenFiles {
     /** The default of Linux. */
     private static final int USUAL_MAX = 4_096;
@@ -30,8 +33,8 @@ public final class OpenFiles {
     }
 
     /**
-     * Opens a file, and waits for up to a minute while the process or the system has no free
-     * descriptor. EMFILE and ENFILE say nothing about the disk.
+     * Opens a file, retrying for up to a minute while the process or the system has no free
+     * descriptor, because EMFILE and ENFILE do not indicate a disk failure.
      */
     public static <T> T patiently(Opener<T> opener) throws IOException {
         long beganNs = System.nanoTime();
@@ -39,7 +42,7 @@ public final class OpenFiles {
             try {
                 return opener.open();
             } catch (IOException e) {
-                // The JDK tells the errno only by its text.
+                // The JDK exposes the errno only through the message.
                 if (!String.valueOf(e.getMessage()).contains("Too many open files")
                         || System.nanoTime() - beganNs > PATIENCE_NS) {
                     throw e;

@@ -10,8 +10,8 @@ public final class Pages {
     private Pages() {}
 
     /**
-     * The pages up to the first empty one. A page is read when the loop asks for it, so each one
-     * may come from another state.
+     * Returns the pages up to the first empty one. Each page is read when the iteration reaches it,
+     * so the pages may reflect different states of the table.
      *
      * @param first the key for the first read
      * @param read returns the next rows for a key

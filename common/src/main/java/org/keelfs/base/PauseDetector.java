@@ -4,8 +4,9 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Adds the pauses of this process to the progress of its transfers: SIGSTOP, a frozen cgroup, a
- * migration. A gap between two ticks shows a pause. Thread-safe.
+ * Detects that this process was paused, for example by SIGSTOP, a frozen cgroup or a migration, so
+ * that timeouts can restart afterwards. A long gap between two ticks indicates a pause. The class
+ * wraps a {@link TransferProgress} and adds this information to it. Thread-safe.
  */
 public final class PauseDetector implements TransferProgress {
     /** The owner calls {@link #tick} this often. */
@@ -24,7 +25,7 @@ public final class PauseDetector implements TransferProgress {
         this.tickedNs = nanoTime.getAsLong();
     }
 
-    /** The process runs. */
+    /** Records that the process is running. */
     public void tick() {
         long nowNs = nanoTime.getAsLong();
         if (nowNs - tickedNs > GAP_NS) {

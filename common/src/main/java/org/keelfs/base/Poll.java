@@ -4,8 +4,8 @@ import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Waits for something that sends no signal. An interrupt ends each wait with an {@link FsException}
- * of EINTR, and the thread stays interrupted.
+ * Helps to poll for a condition that has no notification. An interrupt aborts a wait with an {@link
+ * FsException} of EINTR, and the thread stays interrupted.
  */
 public final class Poll {
     /** The usual time between two attempts of a command. */

@@ -3,8 +3,8 @@ package org.keelfs.base;
 import java.util.HexFormat;
 
 /**
- * Makes texts of others safe for terminals and logs. A file name may hold escape sequences that
- * control a terminal, or a line break that forges a line. Stateless.
+ * Makes untrusted text safe for terminals and logs. A file name may contain escape sequences that
+ * control a terminal, or a line break that forges a log line. Stateless.
  */
 public final class Printable {
     private Printable() {}

@@ -8,7 +8,7 @@ public final class Release {
 
     private Release() {}
 
-    /** Whether this is a version, and earlier than that of this program. */
+    /** Returns whether the text is a valid version that is older than this build. */
     public static boolean isOlder(String version) {
         try {
             return ModuleDescriptor.Version.parse(version)

@@ -7,12 +7,13 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Limits the seals of a process that compare timestamps and carry bytes. Each takes up to 8 MiB of
- * heap for an aged chunk, and as much for bytes in flight. Seals of equal replicas need no permit.
- * Thread-safe; never blocks.
+ * An asynchronous semaphore that bounds the memory used by concurrent seals in a process. A seal
+ * settles a chunk's contents at the start of an epoch. If it has to compare timestamps and copy
+ * data, it takes up to 8 MiB of heap for an aged chunk, and as much again for data in flight. Seals
+ * of identical replicas need no permit. Thread-safe; never blocks.
  */
 public final class SealPermits {
-    /** So these seals take a sixth of the heap at most. */
+    /** Chosen so that the seals with a permit take at most a sixth of the heap. */
     private static final long HEAP_BYTES_PER_PERMIT = 48 << 20;
 
     /** More seals would only share the same disks. */
@@ -29,12 +30,14 @@ public final class SealPermits {
 
     private final int slowMax;
 
-    /** As many permits as the heap allows. */
+    /** Creates as many permits as the heap allows. */
     public SealPermits() {
         this(PERMITS_MAX);
     }
 
-    /** The same with a lower limit, of at least 2. */
+    /**
+     * Creates as many permits as the heap allows, up to the given limit, which must be at least 2.
+     */
     public SealPermits(int permitsMax) {
         free = Math.clamp(Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_PERMIT, 2, permitsMax);
         slowMax = free / 2;
@@ -56,8 +59,8 @@ public final class SealPermits {
     }
 
     /**
-     * Whether a slow seal may keep its permit. While others wait, slow seals get half of the
-     * permits: a malicious node can prolong a seal at will.
+     * Returns whether a slow seal may keep its permit. While others are waiting, slow seals get
+     * only half of the permits, because a malicious node can prolong a seal at will.
      */
     public synchronized boolean mayKeep(CompletableFuture<Void> permit) {
         return waiting.isEmpty()
@@ -65,7 +68,7 @@ public final class SealPermits {
                 || (slow.size() < slowMax && slow.add(permit));
     }
 
-    /** Gives a permit back. A wait for it ends as if it had come. */
+    /** Returns a permit. If it has not been granted yet, its future completes as if it had. */
     public void release(CompletableFuture<Void> permit) {
         CompletableFuture<Void> next = permit;
         synchronized (this) {

@@ -9,11 +9,11 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs tasks one after another, without a thread of its own. The thread that hands over a task
- * while the executor is idle runs this task and all tasks that arrive meanwhile.
+ * Runs tasks one after another, without a thread of its own. A thread that submits a task while the
+ * executor is idle runs that task, and all tasks that arrive in the meantime.
  *
- * <p>State that only such tasks touch needs no lock. A call without contention changes no thread. A
- * task that hands over another task never runs it inside itself. Tasks must not block.
+ * <p>State that only these tasks touch needs no lock, and an uncontended call causes no thread
+ * switch. A task submitted by another task never runs nested inside it. Tasks must not block.
  */
 public final class SerialExecutor implements Executor {
     private final Queue<Runnable> tasks = new ConcurrentLinkedQueue<>();
@@ -31,8 +31,8 @@ public final class SerialExecutor implements Executor {
     }
 
     /**
-     * An executor that only queues tasks until {@link #resume}. Its maker can set up their state
-     * meanwhile, as if that were the first task.
+     * Creates an executor that only queues tasks until {@link #resume}. Until then, the caller can
+     * set up the tasks' state as if it were the first task.
      */
     public static SerialExecutor paused(Consumer<Throwable> onFailure) {
         var executor = new SerialExecutor(onFailure);
@@ -47,7 +47,10 @@ public final class SerialExecutor implements Executor {
         }
     }
 
-    /** Only a task may call this. No further task runs until the future completes, in any way. */
+    /**
+     * Holds back all further tasks until the future completes, normally or not. Only a task may
+     * call this.
+     */
     public void pauseUntil(CompletableFuture<?> end) {
         pausedUntil = end;
     }

@@ -4,11 +4,11 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Tells how long the oldest running call to a disk hangs. A histogram of latencies never shows such
- * a call. Thread-safe.
+ * Detects hung disk I/O by tracking the age of the oldest call in progress. A latency histogram
+ * never shows a call that does not return. Thread-safe.
  */
 public final class StallWatch {
-    /** A call that runs for this long counts as hung. Clients have given it up by then. */
+    /** A call that runs for this long is considered hung. Clients have abandoned it by then. */
     public static final int STALL_MS = 5_000;
 
     private final Set<WatchedIo> running = ConcurrentHashMap.newKeySet();
@@ -25,7 +25,7 @@ public final class StallWatch {
         }
     }
 
-    /** A call begins. Close the result at its end. */
+    /** Registers the start of a call. Close the result when the call returns. */
     public WatchedIo begin() {
         var call = new WatchedIo();
         running.add(call);

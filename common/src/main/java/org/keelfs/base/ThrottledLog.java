@@ -9,8 +9,8 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Limits log lines that a peer or a program can cause as often as it likes. Of all lines with one
- * key, one is written in each pause. The next line tells how many were left out. Thread-safe.
+ * Rate-limits log lines that a peer or an application can trigger at will. Only one line per key is
+ * written in each interval, and the next one reports how many were suppressed. Thread-safe.
  */
 public final class ThrottledLog {
     /** Number of keys. Further keys share one line, so that new keys cannot fill the log either. */
@@ -41,8 +41,8 @@ public final class ThrottledLog {
 
     /**
      * @param nanoTime as {@link System#nanoTime}
-     * @param pauseNs between two lines with the same key
-     * @param log takes a line
+     * @param pauseNs minimum interval between two lines with the same key
+     * @param log receives each line
      */
     public ThrottledLog(LongSupplier nanoTime, long pauseNs, Consumer<String> log) {
         this.nanoTime = nanoTime;
@@ -51,9 +51,9 @@ public final class ThrottledLog {
     }
 
     /**
-     * Writes the line or counts it.
+     * Writes the line, or counts it as suppressed.
      *
-     * @param key of lines that tell the same, compared by {@code equals}
+     * @param key identifies lines that report the same thing, compared by {@code equals}
      */
     public void say(Object key, String line) {
         String more = admit(key);

@@ -4,12 +4,15 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.Map;
 
 /**
- * One token bucket for each holder of a certificate. Work is paid for afterwards, so a bucket can
- * be in debt, by twice its capacity at most. Times are nanoseconds of a monotonic clock.
- * Thread-safe.
+ * Rate-limits work with one token bucket for each certificate holder. Tokens are taken after the
+ * work is done, so a bucket can go into debt, by at most twice its capacity. Times are nanoseconds
+ * of a monotonic clock. Thread-safe.
  */
 public final class TokenBuckets {
-    /** All users and nodes of a cluster, and as many hosts. A forgotten bucket is full. */
+    /**
+     * Enough for all users and nodes of a cluster, and as many hosts. An evicted bucket is treated
+     * as full.
+     */
     private static final int HOLDERS_MAX = 25_000;
 
     private final long tokenNs;

@@ -1,15 +1,16 @@
 package org.keelfs.base;
 
 /**
- * Tells whether bytes are moving over a slow link. Only a frame that takes a noticeable time makes
- * progress in this sense. So on a fast line there is none, and all timeouts are exact. Thread-safe.
+ * Reports whether data is moving over a slow link, so that timeouts can be extended while it is.
+ * Only a frame whose transfer takes a noticeable time is reported as progress. A fast link
+ * therefore reports none, and all its timeouts are exact. Thread-safe.
  */
 @FunctionalInterface
 public interface TransferProgress {
-    /** Of a line that was never slow. */
+    /** The progress of a link that was never slow. */
     TransferProgress NONE = () -> Long.MAX_VALUE;
 
-    /** A transfer may pause for this long: TCP repeats a lost packet a few times within it. */
+    /** A transfer may stall for this long, which lets TCP retransmit a lost packet a few times. */
     long PAUSE_MAX_NS = 3_000_000_000L;
 
     /** Nanoseconds since the last progress, or {@link Long#MAX_VALUE}. */
@@ -20,7 +21,7 @@ public interface TransferProgress {
         return idleNs() < PAUSE_MAX_NS;
     }
 
-    /** Nanoseconds since this process has last stood still, or {@link Long#MAX_VALUE}. */
+    /** Nanoseconds since this process was last paused, or {@link Long#MAX_VALUE}. */
     default long sincePauseNs() {
         return Long.MAX_VALUE;
     }

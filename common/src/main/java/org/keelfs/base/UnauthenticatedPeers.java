@@ -8,9 +8,9 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The connections of a port whose callers have not shown yet who they are. A full port refuses no
- * new caller: idle connections would keep everybody out. The oldest connection of the address with
- * the most connections makes room instead. Thread-safe.
+ * Limits the number of unauthenticated connections to a port. Refusing new connections at the limit
+ * would let idle connections lock everybody out. Instead, the oldest connection from the address
+ * with the most connections is closed. Thread-safe.
  *
  * @param <C> a connection
  */
@@ -28,7 +28,10 @@ public final class UnauthenticatedPeers<C> {
         this.max = max;
     }
 
-    /** Adds a connection. Returns the one that the caller has to close for it, or null. */
+    /**
+     * Adds a connection. Returns the connection that the caller must close to stay within the
+     * limit, or null.
+     */
     public synchronized @Nullable C add(C connection, String address) {
         addresses.put(connection, address);
         counts.merge(address, 1, Integer::sum);
@@ -46,7 +49,7 @@ public final class UnauthenticatedPeers<C> {
         return null;
     }
 
-    /** The connection has ended, or its caller is known now. */
+    /** Removes a connection that has closed or authenticated. */
     public synchronized void remove(C connection) {
         String address = addresses.remove(connection);
         if (address != null) {

@@ -8,7 +8,7 @@ package org.keelfs.base;
  */
 public enum WaitRank {
     /**
-     * Anything that another mount, a program or the kernel can prolong: a lease, a lookup, a
+     * Any wait that another mount, an application or the kernel can prolong: a lease, a lookup, a
      * command that may recall a lease, a file lock, an invalidation of pages.
      */
     OTHER_MOUNT,
@@ -16,21 +16,23 @@ public enum WaitRank {
     /** The use of a lease, which keeps the mount from returning it. */
     LEASE,
 
-    /** The lock that keeps fills of the kernel's pages apart from writes that bypass them. */
+    /**
+     * The lock that excludes fills of the kernel's page cache from writes that bypass the cache.
+     */
     PAGES,
 
     /** The lock of a file's state. Several are taken in the order of their inode numbers. */
     FILE,
 
-    /** The lock that keeps reads apart from a change of the size. */
+    /** The lock that excludes reads from a change of the file size. */
     RESIZE,
 
     /** A batch of sizes and times on its way to the metadata server. Its sender holds this rank. */
     WRITE_BACK,
 
     /**
-     * Anything that only the servers can prolong: a flush, a layout, the command queue, a pin, or a
-     * request that the mount's own lease lets pass all others.
+     * Any wait that only the servers can prolong: a flush, a layout, the command queue, a pin, or a
+     * request that overtakes all others because the mount holds the lease.
      */
     SERVER,
 

@@ -1,4 +1,7 @@
-/** Errors, invariants, clocks and locks. This package knows no word of the domain. */
+/**
+ * General utilities for errors, invariants, clocks and locks. Nothing in this package depends on
+ * the domain model of Keelfs.
+ */
 @NullMarked
 package org.keelfs.base;
 

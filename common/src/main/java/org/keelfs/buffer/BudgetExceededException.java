@@ -1,6 +1,6 @@
 package org.keelfs.buffer;
 
-/** A pool has no room left for the requested memory. */
+/** Thrown when the requested memory does not fit into a pool's budget. */
 public final class BudgetExceededException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

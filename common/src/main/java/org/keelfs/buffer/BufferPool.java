@@ -11,7 +11,9 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Off-heap memory within a budget of bytes, handed out as payloads. Thread-safe: one lock.
+ * Allocates reference-counted off-heap buffers (payloads) within a fixed budget of bytes, and
+ * reuses released ones. When the budget is exhausted, a caller either fails or waits, depending on
+ * the method. Thread-safe: one lock guards all state.
  *
  * <p>The bytes of a new payload are not cleared.
  */
@@ -105,9 +107,9 @@ public final class BufferPool implements AutoCloseable {
     }
 
     /**
-     * Memory of this length, without waiting.
+     * Allocates a buffer without waiting.
      *
-     * @throws BudgetExceededException when there is no room
+     * @throws BudgetExceededException if the budget is exhausted
      */
     public PayloadBuffer allocate(int length) {
         var payload = tryAllocate(length);
@@ -117,7 +119,7 @@ public final class BufferPool implements AutoCloseable {
         return payload;
     }
 
-    /** Memory of this length, or null when there is no room now. */
+    /** Allocates a buffer, or returns null if the budget is currently exhausted. */
     public @Nullable PayloadBuffer tryAllocate(int length) {
         if (length == 0) {
             return PayloadBuffer.EMPTY;
@@ -133,9 +135,9 @@ public final class BufferPool implements AutoCloseable {
     }
 
     /**
-     * Memory of this length. Waits for room; never call this on an event loop.
+     * Allocates a buffer, waiting for memory if necessary. Never call this on an event loop.
      *
-     * @throws BudgetExceededException when there was no room in time
+     * @throws BudgetExceededException if not enough memory became free in time
      */
     public PayloadBuffer allocate(int length, long timeoutMs) throws InterruptedException {
         if (length == 0) {
@@ -246,7 +248,7 @@ public final class BufferPool implements AutoCloseable {
     }
 
     /**
-     * Memory is released. With assertions on it is filled with a pattern, so that tests fail when
+     * Fills released memory with a pattern if assertions are enabled, so that tests fail when
      * something still reads it.
      */
     public static void spoil(ByteBuffer memory, int offset, int length) {

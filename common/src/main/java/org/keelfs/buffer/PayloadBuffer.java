@@ -4,9 +4,10 @@ import java.nio.ByteBuffer;
 import org.keelfs.model.Payload;
 
 /**
- * Off-heap bytes with a reference count. Hosts see only {@link Payload}; drivers see this type. A
- * new payload has the count 1. Retain a payload to keep it after the call that passed it. Release
- * it once for each count that you hold. Slices share the count of the whole.
+ * Off-heap bytes with a reference count. State machines see only {@link Payload}; the drivers that
+ * perform their I/O see this type. A new payload has a count of 1. Retain a payload to keep it
+ * after the call that passed it, and release it once for each reference that you hold. Slices share
+ * the count of the whole buffer.
  */
 public interface PayloadBuffer extends Payload {
     /** No bytes. Needs no release. */
@@ -21,9 +22,9 @@ public interface PayloadBuffer extends Payload {
     @Override
     PayloadBuffer slice(int offset, int length);
 
-    /** Adds one to the count. */
+    /** Increments the reference count. */
     PayloadBuffer retain();
 
-    /** Takes one from the count. The last release frees the memory. */
+    /** Decrements the reference count. The last release frees the memory. */
     void release();
 }

@@ -1,4 +1,4 @@
-/** Off-heap memory within a budget and with reference counts. */
+/** Reference-counted off-heap buffers, allocated within a memory budget. */
 @NullMarked
 package org.keelfs.buffer;
 

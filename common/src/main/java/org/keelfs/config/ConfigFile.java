@@ -66,15 +66,16 @@ public final class ConfigFile {
         return load(file, type, System.getenv());
     }
 
-    /** The same with a given environment. */
+    /** Reads a file, using the given environment instead of that of the process. */
     public static <T extends Record> T load(Path file, Class<T> type, Map<String, String> env) {
         return conclude(type, read(file), env, file.toString());
     }
 
     /**
-     * The same with options of the command line, by their keys in the file.
+     * Reads a file, and applies the environment and the command-line options. The options are keyed
+     * like the settings in the file.
      *
-     * @param file null: there is none
+     * @param file null if there is no configuration file
      */
     public static <T extends Record> T load(
             @Nullable Path file,
@@ -309,7 +310,7 @@ public final class ConfigFile {
                 .anyMatch(c -> SettingKey.of(c).key().equals(key));
     }
 
-    /** The variable of the environment that sets this key. */
+    /** Returns the name of the environment variable that sets this key. */
     public static String environmentName(String key) {
         return "KEELFS_" + key.replace('-', '_').toUpperCase(Locale.ROOT);
     }

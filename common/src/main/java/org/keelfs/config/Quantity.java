@@ -7,7 +7,10 @@ import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Times and sizes as commands and settings take them: a number and a unit. Immutable. */
+/**
+ * Parses and formats times and sizes as commands and settings accept them: a number and a unit.
+ * Immutable.
+ */
 public enum Quantity {
     /** In milliseconds. */
     TIME(

@@ -8,7 +8,10 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 import java.util.Set;
 
-/** Files with a password or a private key, which only their owner may read. */
+/**
+ * Locates and checks files that contain a password or a private key, which only their owner may
+ * read.
+ */
 public final class SecretFile {
     private static final Set<PosixFilePermission> READ_BY_OTHERS =
             Set.of(PosixFilePermission.GROUP_READ, PosixFilePermission.OTHERS_READ);
@@ -18,15 +21,18 @@ public final class SecretFile {
 
     private SecretFile() {}
 
-    /** The file for the generated password of a further volume, beside that of the first one. */
+    /**
+     * Returns the file for the generated password of an additional volume, next to that of the
+     * first volume.
+     */
     public static Path ownPassword(Path first, String volume) {
         return first.resolveSibling(
                 "volume-" + URLEncoder.encode(volume, StandardCharsets.UTF_8) + ".pass");
     }
 
     /**
-     * The file with the password of a volume: its {@link #ownPassword} if that exists beside a
-     * {@link #FIRST_PASSWORD}, else the configured one.
+     * Returns the password file of a volume. This is its {@link #ownPassword} if that file exists
+     * and the configured file is named {@link #FIRST_PASSWORD}, and otherwise the configured file.
      */
     public static Path passwordOf(Path configured, String volume) {
         Path own = ownPassword(configured, volume);
@@ -34,10 +40,10 @@ public final class SecretFile {
     }
 
     /**
-     * Refuses a file that the group or others can read. Pipes pass. A missing file passes too:
-     * reading it gives a better message.
+     * Rejects a file that the group or others can read. Pipes are accepted. So is a missing file,
+     * because the attempt to read it gives a better message.
      *
-     * @throws ConfigException with the command that repairs it
+     * @throws ConfigException with the command that fixes the permissions
      */
     public static void requirePrivate(Path file) throws IOException {
         if (Files.isDirectory(file)) {

@@ -18,10 +18,10 @@ public @interface Setting {
     /** Meaning of the setting. */
     String doc();
 
-    /** Default value as it would stand in the file. An empty text means "none". */
+    /** The default value, as it would be written in the file. An empty string means "none". */
     String value() default REQUIRED;
 
-    /** The values of a text; empty: any. */
+    /** The permitted values of a string setting. If empty, any value is permitted. */
     String[] oneOf() default {};
 
     /** Least value of a number, in the unit of the component. */

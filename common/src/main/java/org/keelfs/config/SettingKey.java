@@ -5,10 +5,10 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The names of one setting, derived from its record component. Immutable.
+ * The name and unit of one setting, derived from its record component. Immutable.
  *
  * @param key the documented key, such as {@code heal-after}
- * @param unit in which the component counts; null: the setting is no time and no size
+ * @param unit the unit of the component, or null if the setting is neither a time nor a size
  */
 record SettingKey(String key, @Nullable Suffix unit) {
     /** A unit at the end of a component's name. */

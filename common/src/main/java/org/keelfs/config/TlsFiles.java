@@ -14,8 +14,8 @@ import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
 
 /**
- * The certificate settings of a process. They are read and checked at the start: a wrong file then
- * ends the start with one clear line, and not with refused connections later.
+ * Loads and checks the certificate and key of a process at startup, so that a wrong file stops the
+ * process with one clear message instead of causing refused connections later.
  */
 public final class TlsFiles {
     private TlsFiles() {}

@@ -12,7 +12,7 @@ import org.keelfs.base.FsException;
 
 /**
  * The key of a cluster's backups. It encrypts with Tink's AES-GCM-HKDF streaming AEAD, which
- * detects cut and reordered segments. Immutable.
+ * detects truncation and reordered segments. Immutable.
  */
 public final class BackupKey {
     private static final int KEY_BYTES = 32;
@@ -36,7 +36,7 @@ public final class BackupKey {
         return Hkdf.derive(NONE, text, Labels.of("keelfs backup " + purpose));
     }
 
-    /** Eight hexadecimal digits that tell keys apart. They are no secret. */
+    /** Returns eight hexadecimal digits that identify the key. They are not secret. */
     public String id() {
         return HexFormat.of().formatHex(derive("id"), 0, ID_BYTES);
     }
@@ -46,7 +46,7 @@ public final class BackupKey {
         return derive("proof");
     }
 
-    /** The close of the result writes the last segment, and closes the target. */
+    /** Returns an encrypting stream. Closing it writes the last segment and closes the target. */
     public OutputStream encrypting(OutputStream target) throws IOException {
         try {
             return cipher().newEncryptingStream(target, NONE);
@@ -55,7 +55,10 @@ public final class BackupKey {
         }
     }
 
-    /** The result gives only authentic bytes. It reports a missing end when it is read that far. */
+    /**
+     * Returns a decrypting stream that yields only authenticated bytes. It reports truncation when
+     * it is read that far.
+     */
     public InputStream decrypting(InputStream source) throws IOException {
         try {
             return cipher().newDecryptingStream(source, NONE);

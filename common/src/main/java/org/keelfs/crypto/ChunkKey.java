@@ -6,8 +6,9 @@ import javax.crypto.SecretKey;
 import org.keelfs.base.BoundedMap;
 
 /**
- * The data key of one chunk, 32 bytes. Sectors are encrypted under keys that are derived from it,
- * one for the epoch of each timestamp and for each generation of the volume. Thread-safe.
+ * The data key of one chunk, 32 bytes. Sectors are encrypted under keys derived from it, one for
+ * each combination of the epoch in a sector's timestamp and the volume's key generation.
+ * Thread-safe.
  */
 public final class ChunkKey {
     static final int BYTES = 32;
@@ -28,7 +29,10 @@ public final class ChunkKey {
     /** The oldest first. */
     private final Map<Purpose, SecretKey> derived = BoundedMap.fifo(DERIVED_MAX);
 
-    /** The generation of the last sector that was read. Its neighbours mostly have the same. */
+    /**
+     * The key generation of the last sector that was read. Its neighbours usually have the same
+     * one.
+     */
     private volatile int lastRead;
 
     ChunkKey(byte[] bytes, MasterKey master) {
@@ -41,7 +45,7 @@ public final class ChunkKey {
         return bytes;
     }
 
-    /** The generation for writes. */
+    /** Returns the newest key generation, which writes use. */
     int newest() {
         return master.generation();
     }

@@ -1,7 +1,8 @@
 package org.keelfs.crypto;
 
 /**
- * A stored sector that is not what was written. The reader takes the sector from another replica.
+ * Thrown when a stored sector differs from what was written. The reader then fetches the sector
+ * from another replica.
  */
 public final class DamagedSectorException extends Exception {
     private static final long serialVersionUID = 1L;

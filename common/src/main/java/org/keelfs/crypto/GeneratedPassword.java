@@ -7,11 +7,11 @@ import java.util.Arrays;
 import java.util.Base64;
 
 /**
- * A random password that Keelfs made for a volume: {@code keelfs-key-}, then 32 random bytes and 4
- * bytes of their checksum, in base64url (RFC 4648).
+ * A random password that Keelfs generated for a volume: {@code keelfs-key-}, then 32 random bytes
+ * and 4 bytes of their checksum, in base64url (RFC 4648).
  *
- * <p>{@link Keyring} trusts this form to be random. The checksum keeps a password that a person
- * made up from having this form.
+ * <p>{@link Keyring} assumes that a password of this form is random. The checksum prevents a
+ * password that a user made up from having this form.
  */
 public final class GeneratedPassword {
     private static final byte[] PREFIX = Labels.of("keelfs-key-");
@@ -48,7 +48,7 @@ public final class GeneratedPassword {
                     && Arrays.equals(
                             checksum(random), Arrays.copyOfRange(both, RANDOM_BYTES, both.length));
         } catch (IllegalArgumentException _) {
-            return false; // This is no base64url.
+            return false; // Not valid base64url.
         }
     }
 

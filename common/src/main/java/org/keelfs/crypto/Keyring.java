@@ -122,7 +122,10 @@ public final class Keyring {
         }
     }
 
-    /** The key of a person's password. The cost is fixed, so no server can ask for a lower one. */
+    /**
+     * Derives a key from a user's password. The cost is fixed, so that no server can ask for a
+     * lower one.
+     */
     static byte[] derive(byte[] password, byte[] salt) {
         return derive(password, salt, MEMORY_KIB, PASSES, LANES);
     }

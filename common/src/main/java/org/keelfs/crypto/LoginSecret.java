@@ -3,8 +3,9 @@ package org.keelfs.crypto;
 import java.nio.charset.StandardCharsets;
 
 /**
- * What a person's password or token opens. The server sees only the proof, which does not tell the
- * key of the wallet.
+ * The secret behind a login, derived from a user's password or token. It yields the proof that
+ * authenticates the user, and the key that encrypts the user's wallet. The server sees only the
+ * proof, which does not reveal that key.
  */
 public final class LoginSecret {
     private final OneTimeSecret secret;
@@ -15,16 +16,17 @@ public final class LoginSecret {
     }
 
     /**
-     * The secret of a password, by Argon2id.
+     * Derives the secret from a password with Argon2id.
      *
-     * @param authority fingerprint of the cluster's authority; with the user it is the salt
+     * @param authority fingerprint of the cluster's CA, which together with the user name forms the
+     *     salt
      */
     public static LoginSecret ofPassword(byte[] password, String authority, String user) {
         byte[] salt = ("keelfs login " + authority + " " + user).getBytes(StandardCharsets.UTF_8);
         return new LoginSecret(new OneTimeSecret(Keyring.derive(password, salt)));
     }
 
-    /** 32 bytes that show the knowledge of the password. */
+    /** Returns 32 bytes that prove knowledge of the password. */
     public byte[] proof() {
         return secret.proof();
     }

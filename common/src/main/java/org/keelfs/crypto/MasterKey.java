@@ -31,7 +31,7 @@ public final class MasterKey {
     private final byte[] bytes;
     private final SecretKey wrapping;
 
-    /** The keys of the generations from 1. Only a private volume has any. */
+    /** The keys of generation 1 and later. Only a private volume has any. */
     private final List<byte[]> generations;
 
     MasterKey(byte[] bytes) {
@@ -49,7 +49,7 @@ public final class MasterKey {
                         Hkdf.derive(new byte[0], this.bytes, Labels.of("keelfs chunk key wrap")));
     }
 
-    /** Draws a new key. */
+    /** Generates a new key. */
     public static MasterKey random() {
         return new MasterKey(AesGcm.random(BYTES));
     }
@@ -63,7 +63,10 @@ public final class MasterKey {
         return generations.size();
     }
 
-    /** The HKDF salt of a generation. A former member lacks the later ones. */
+    /**
+     * Returns the HKDF salt of a key generation. A member whose access was revoked lacks the salts
+     * of later generations.
+     */
     byte[] salt(int generation) {
         return generation == 0 ? new byte[0] : generations.get(generation - 1);
     }
@@ -79,14 +82,14 @@ public final class MasterKey {
                 new byte[0]);
     }
 
-    /** Draws the key of a new chunk. */
+    /** Generates the key of a new chunk. */
     public ChunkKey newChunkKey() {
         return new ChunkKey(AesGcm.random(ChunkKey.BYTES), this);
     }
 
     /**
-     * Encrypts the key of a chunk. The chunk has no number yet at this time. The additional data of
-     * every sector has the key id, and this binds the key to its chunk.
+     * Encrypts the key of a chunk. The chunk has no id yet at this time. The key is bound to its
+     * chunk through the key id, which is part of the additional data of every sector.
      */
     public byte[] wrap(ChunkKey key) {
         byte[] nonce = AesGcm.random(AesGcm.NONCE_BYTES);

@@ -58,7 +58,10 @@ public final class NameCipher {
         }
     }
 
-    /** The name whose encrypted form in this inode is {@code stored}. Null if there is none. */
+    /**
+     * Returns the name whose encrypted form in this inode is {@code stored}, or null if there is
+     * none.
+     */
     public @Nullable Name decrypt(InodeId inode, Name stored) {
         byte[] padded;
         try {
@@ -75,7 +78,7 @@ public final class NameCipher {
             length++;
         }
         byte[] name = Arrays.copyOf(padded, length);
-        // A former member still has this key.
+        // Validate the plaintext, because a former member of the volume still has this key.
         boolean valid =
                 length > 0
                         && length <= Name.BYTES_MAX

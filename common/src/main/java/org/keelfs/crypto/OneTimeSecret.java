@@ -7,8 +7,8 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 
 /**
- * A random secret that an administrator hands to another host. The keys for its two uses are
- * derived from it with HKDF.
+ * A random secret that an administrator hands to another host. Two values are derived from it with
+ * HKDF: a proof of possession, and a key that encrypts data for the holder.
  */
 public final class OneTimeSecret {
     /** Length of the secret. 128 bits cannot be guessed. */
@@ -38,7 +38,9 @@ public final class OneTimeSecret {
         return secret.clone();
     }
 
-    /** 32 bytes that only a holder of the secret knows. They do not tell the secret. */
+    /**
+     * Returns 32 bytes that only a holder of the secret can compute. They do not reveal the secret.
+     */
     public byte[] proof() {
         return Hkdf.derive(NO_SALT, secret, PROOF);
     }

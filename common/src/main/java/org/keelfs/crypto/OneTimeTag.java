@@ -22,7 +22,7 @@ public final class OneTimeTag {
     /** Buffers for the ciphertext grow by this, so that most messages fit the first one. */
     private static final int STEP_BYTES = 1_152 << 10;
 
-    /** As many as threads have computed a tag at one time. */
+    /** Reusable ciphertext buffers, one for each thread that has computed a tag concurrently. */
     private static final Deque<ByteBuffer> SCRATCH = new ConcurrentLinkedDeque<>();
 
     private OneTimeTag() {}

@@ -8,9 +8,10 @@ import org.keelfs.base.Invariant;
 import org.keelfs.wire.proto.KeysProto.SlotValue;
 
 /**
- * The keys of a private volume, as a key slot holds them. The owner's slot also has the secrets of
- * the other members, and the seed of the generations. So one atomic change of slots grants or
- * revokes, and a generation that a restore of the metadata has lost can be derived again.
+ * The keys of a private volume, as stored in a member's key slot. The owner's slot also contains
+ * the secrets of the other members, and the seed from which key generations are derived. One atomic
+ * change of slots can therefore grant or revoke access, and a generation that was lost in a restore
+ * of the metadata can be derived again.
  */
 public final class PrivateKeys {
     private static final byte[] NO_SALT = {};
@@ -24,7 +25,7 @@ public final class PrivateKeys {
     }
 
     /**
-     * Draws the keys of a new volume, for its owner.
+     * Generates the keys of a new volume, for its owner.
      *
      * @param nowMs milliseconds since 1970
      */
@@ -58,13 +59,18 @@ public final class PrivateKeys {
                 value.getGenerationsList().stream().map(ByteString::toByteArray).toList());
     }
 
-    /** Tells this volume from others of its name. 64 hexadecimal digits. */
+    /**
+     * Returns 64 hexadecimal digits that distinguish this volume from others with the same name.
+     */
     public String fingerprint() {
         return HexFormat.of()
                 .formatHex(Hkdf.derive(NO_SALT, value.getMasterKey().toByteArray(), FINGERPRINT));
     }
 
-    /** 32 bytes that are equal for all members of one generation. They do not tell the keys. */
+    /**
+     * Returns 32 bytes that are equal for all members who have the same generation. They do not
+     * reveal the keys.
+     */
     public ByteString digest() {
         return ByteString.copyFrom(Hkdf.derive(NO_SALT, forMember().value.toByteArray(), DIGEST));
     }
@@ -110,7 +116,10 @@ public final class PrivateKeys {
         return new PrivateKeys(value.toBuilder().clearSeed().clearMembers().build());
     }
 
-    /** These keys with a new seed and no other members. Their giver learns no later generation. */
+    /**
+     * Returns these keys with a new seed and no other members, so that the previous owner cannot
+     * derive later generations.
+     */
     public PrivateKeys forNewOwner() {
         return new PrivateKeys(
                 forMember().value.toBuilder()

@@ -23,16 +23,15 @@ import org.keelfs.model.Timestamp;
  */
 public final class SectorCipher {
     /*
-     * BoringSSL works from one direct buffer to another without a copy. It wants the tag right
-     * behind the ciphertext. Bytes on the heap go through a direct buffer of the pass.
-     *
-     * The content of a pass (buffers, a Cipher, random bytes) is costly to make. A small pool keeps
-     * passes; a thread local would not help, because virtual threads are many and short.
+     * BoringSSL works from one direct buffer to another without a copy, and expects the tag
+     * directly after the ciphertext. Bytes on the heap go through a direct buffer of the pass. A
+     * pass (buffers, a Cipher, random bytes) is expensive to create, so a small pool keeps them. A
+     * thread local would not help, because virtual threads are numerous and short-lived.
      */
 
     /**
-     * Passes to keep. More passes than cores at once bring nothing, so the collector takes the
-     * rest.
+     * Number of idle passes to keep. More concurrent passes than cores gain nothing, so the rest
+     * are left to the garbage collector.
      */
     private static final int IDLE_PASSES_MAX = 16;
 
@@ -52,7 +51,10 @@ public final class SectorCipher {
         private static final int SECTOR = SectorRun.SECTOR_BYTES;
         private static final int NONCE_AT = SECTOR + AesGcm.TAG_BYTES;
 
-        /** Nonces drawn at once. A system call for each nonce would cost as much as AES. */
+        /**
+         * Number of nonces generated at once. A system call for each nonce would cost as much as
+         * AES.
+         */
         private static final int NONCES_DRAWN = 256;
 
         private final SectorCipher owner;
@@ -119,7 +121,10 @@ public final class SectorCipher {
             }
         }
 
-        /** The bytes from position 0 on: a view, or else a copy in {@code spare}. */
+        /**
+         * Returns the range as a direct buffer at position 0: a view if possible, otherwise a copy
+         * in {@code spare}.
+         */
         private static ByteBuffer direct(ByteBuffer bytes, int at, int length, ByteBuffer spare) {
             return bytes.isDirect()
                     ? bytes.slice(at, length)
@@ -127,8 +132,9 @@ public final class SectorCipher {
         }
 
         /**
-         * Decrypts one sector. The CRC is for nodes and not checked here: the tag covers the same
-         * bytes. After a wrong tag the target has no defined content.
+         * Decrypts one sector. The CRC exists for storage nodes and is not checked here, because
+         * the tag covers the same bytes. If the tag is wrong, the content of the target is
+         * undefined.
          */
         public void decrypt(int sector, ByteBuffer from, int fromAt, ByteBuffer to, int toAt)
                 throws DamagedSectorException {
@@ -138,7 +144,8 @@ public final class SectorCipher {
             ChunkKey keys = Objects.requireNonNull(chunkKey);
             int likely = keys.lastRead();
             if (!opens(sector, likely, source, target)) {
-                // A sector does not name its generation: the tag tells it.
+                // A sector does not record its key generation, so try each one until the tag
+                // matches.
                 int other = keys.newest();
                 while (other >= 0 && (other == likely || !opens(sector, other, source, target))) {
                     other--;

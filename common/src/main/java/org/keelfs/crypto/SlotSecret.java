@@ -9,14 +9,15 @@ import org.keelfs.base.FsException;
 import org.keelfs.wire.proto.KeysProto.SlotValue;
 
 /**
- * Opens one member's slot of a private volume. As a text it is {@code keelfs-private-} and 16
- * random bytes in hexadecimal. This form tells a client that the volume is private.
+ * The secret that decrypts one member's key slot of a private volume. Its text form is {@code
+ * keelfs-private-} followed by 16 random bytes in hexadecimal. A client recognizes a private volume
+ * by this form.
  */
 public record SlotSecret(ByteString bytes) {
     private static final String PREFIX = "keelfs-private-";
     private static final Pattern FORM = Pattern.compile(PREFIX + "[0-9a-f]{32}");
 
-    /** Draws a new secret. */
+    /** Generates a new secret. */
     public static SlotSecret random() {
         return new SlotSecret(ByteString.copyFrom(OneTimeSecret.random().bytes()));
     }
@@ -33,7 +34,7 @@ public record SlotSecret(ByteString bytes) {
         return PREFIX + HexFormat.of().formatHex(bytes.toByteArray());
     }
 
-    /** Makes a slot for the server. */
+    /** Encrypts the keys into a key slot for the server to store. */
     public ByteString encrypt(PrivateKeys keys) {
         return ByteString.copyFrom(
                 new OneTimeSecret(bytes.toByteArray()).encrypt(keys.value().toByteArray()));

@@ -5,16 +5,16 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 
 /**
- * Random secrets that a person writes down and types: lower-case hexadecimal digits in groups of
- * four.
+ * Generates, formats and parses random secrets that a user writes down and types: lower-case
+ * hexadecimal digits in groups of four.
  */
 public final class TypedSecrets {
-    /** 96 bits behind Argon2id cannot be guessed. */
+    /** 96 bits, stretched with Argon2id, cannot be guessed. */
     private static final int PASSWORD_BYTES = 12;
 
     private TypedSecrets() {}
 
-    /** Draws a login password. */
+    /** Generates a login password. */
     public static String password() {
         return format(AesGcm.random(PASSWORD_BYTES));
     }

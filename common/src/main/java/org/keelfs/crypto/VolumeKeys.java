@@ -10,8 +10,9 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 
 /**
- * The keys that a client has of its volume. Those of a private volume grow by one generation at
- * each revocation: writers use the newest one, and readers need all. Thread-safe.
+ * Holds a client's keys for its volume. A private volume gains a new key generation whenever a
+ * member's access is revoked. Writers use the newest generation, and readers need all of them. This
+ * class fetches missing generations from the server on demand. Thread-safe.
  */
 public final class VolumeKeys {
     private static final int GENERATION_BYTES = Short.BYTES;
@@ -22,7 +23,7 @@ public final class VolumeKeys {
 
     private static final byte[] VALUES = Labels.of("keelfs value");
 
-    /** Null for a volume with a password. */
+    /** Fetches the newest keys from the server. Null for a volume with a password. */
     private final @Nullable Runnable fetch;
 
     private volatile MasterKey master;
@@ -49,7 +50,10 @@ public final class VolumeKeys {
         return new VolumeKeys(master, fetch);
     }
 
-    /** Whether the volume is private. The client's own secret decides this, and no server. */
+    /**
+     * Returns whether the volume is private. This follows from the client's own secret, and no
+     * server can influence it.
+     */
     public boolean isPrivate() {
         return fetch != null;
     }
@@ -59,7 +63,10 @@ public final class VolumeKeys {
         return master;
     }
 
-    /** The same for a writer. EIO while the newest generation is missing. */
+    /**
+     * Returns the master key for writing. Throws EIO while the newest announced generation is
+     * missing.
+     */
     public MasterKey masterForWrites() {
         int needed = announced;
         MasterKey known = master;
@@ -76,7 +83,10 @@ public final class VolumeKeys {
         return master.generation();
     }
 
-    /** Takes more generations. Fewer ones, and those of another volume, change nothing. */
+    /**
+     * Adopts a key that has more generations. A key with fewer generations, or of another volume,
+     * is ignored.
+     */
     public synchronized void learn(MasterKey next) {
         if (next.generation() > master.generation()
                 && MessageDigest.isEqual(next.bytes(), master.bytes())) {
@@ -84,14 +94,15 @@ public final class VolumeKeys {
         }
     }
 
-    /** A generation exists. Writes fail unless it is known, or until it is. */
+    /** Records that a generation exists. Writes fail until this client has its key. */
     public synchronized void announce(int generation) {
         announced = Math.max(announced, generation);
     }
 
     /**
-     * Whether there is a later generation than one that has failed to decrypt. May ask the server,
-     * and waits for that. EIO without an answer, because a wrong tag then tells nothing.
+     * Returns whether there is a later generation than one that has failed to decrypt. May ask the
+     * server and wait for the reply. Throws EIO without a reply, because a wrong tag is then
+     * inconclusive.
      */
     public boolean hasLaterThan(int tried) {
         if (fetch != null && generation() <= tried) {

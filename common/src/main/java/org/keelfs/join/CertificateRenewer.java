@@ -23,8 +23,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Renews the certificate of a process when a third of its time is left. The key stays the same, so
- * only one file changes, in one step. Runs as one task until it is closed.
+ * Renews the certificate of a process when a third of its lifetime is left. The key stays the same,
+ * so only one file changes, atomically. Runs as one background task until it is closed.
  */
 public final class CertificateRenewer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(CertificateRenewer.class);
@@ -38,15 +38,15 @@ public final class CertificateRenewer implements AutoCloseable {
 
     private static final long ALARM_PAUSE_MS = Duration.ofDays(1).toMillis();
 
-    /** Between two looks for the file that replaces an expired certificate. */
+    /** Interval between checks for a file that replaces an expired certificate. */
     private static final long EXPIRED_PAUSE_MS = Duration.ofMinutes(1).toMillis();
 
     /** Renews certificates. */
     @FunctionalInterface
     public interface Issuer {
         /**
-         * @param certificate the present one, DER
-         * @return the next one, DER
+         * @param certificate the current certificate, DER
+         * @return the renewed certificate, DER
          * @throws IOException with the reason, when there is no new certificate
          */
         byte[] renew(byte[] certificate) throws IOException, InterruptedException;
@@ -66,9 +66,9 @@ public final class CertificateRenewer implements AutoCloseable {
     private final CountDownLatch ended = new CountDownLatch(1);
 
     /**
-     * @param present reads certificate and key from their files
-     * @param file of the certificate
-     * @param transport shows the new certificate on new connections
+     * @param present reads the certificate and key from their files
+     * @param file the certificate file
+     * @param transport presents the new certificate on new connections
      * @param executor runs the task, which waits most of the time
      */
     public CertificateRenewer(
@@ -80,7 +80,7 @@ public final class CertificateRenewer implements AutoCloseable {
         this(present, file, issuer, transport, transport::renew, executor);
     }
 
-    /** The same for a process that shows its certificate on several transports. */
+    /** Starts renewal for a process that presents its certificate on several transports. */
     public CertificateRenewer(
             Supplier<TlsIdentity> present,
             Path file,
@@ -96,7 +96,7 @@ public final class CertificateRenewer implements AutoCloseable {
         executor.execute(this::run);
     }
 
-    /** Asks the metadata server. */
+    /** Returns an issuer that asks the metadata server. */
     public static Issuer over(RpcCaller server) {
         return certificate -> {
             var body =
@@ -128,13 +128,13 @@ public final class CertificateRenewer implements AutoCloseable {
     }
 
     /**
-     * Ends early after a change of the file: a new password revokes the certificate of a running
-     * mount. Returns false after the close.
+     * Sleeps, but wakes early if the certificate file changes, because a new password revokes the
+     * certificate of a running mount. Returns false once the renewer is closed.
      */
     private boolean pause(long ms) throws InterruptedException {
         long changedMs = file.toFile().lastModified();
         for (long leftMs = ms; leftMs > 0; leftMs -= PAUSE_MIN_MS) {
-            // The key may follow a moment later.
+            // Wait once more after a change, because the key may be written a moment later.
             boolean changed = file.toFile().lastModified() != changedMs;
             if (ended.await(PAUSE_MIN_MS, TimeUnit.MILLISECONDS)) {
                 return false;
@@ -146,7 +146,7 @@ public final class CertificateRenewer implements AutoCloseable {
         return true;
     }
 
-    /** Returns the time until the next look, ms. */
+    /** Returns the time until the next check, in milliseconds. */
     private long renewIfDue() throws InterruptedException {
         Duration left =
                 Duration.ofMillis(transport.certificateUntilMs() - Instant.now().toEpochMilli());

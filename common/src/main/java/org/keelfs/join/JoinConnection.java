@@ -25,8 +25,9 @@ import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.FieldLimits;
 
 /**
- * A connection of a host that joins: TLS 1.3, in which only the server has a certificate. Each side
- * sends one message: 4 bytes of length, big endian, then the message. Blocking.
+ * The connection over which a host joins the cluster. The host has no certificate yet, so this is
+ * TLS 1.3 in which only the server is authenticated. Each side sends one message, preceded by its
+ * length in 4 big-endian bytes. All calls block.
  */
 public final class JoinConnection implements AutoCloseable {
     /** The longest message has the keys of 64 nodes, 2 kB each. */
@@ -44,7 +45,7 @@ public final class JoinConnection implements AutoCloseable {
      * Connects to a join port, and checks that the server belongs to the token's cluster.
      *
      * @param timeoutMs for connecting, and for each read
-     * @throws IOException when the server does not answer, or is another one
+     * @throws IOException if the server does not respond, or is not the expected one
      */
     public static JoinConnection connect(InetSocketAddress server, JoinToken token, int timeoutMs)
             throws IOException {
@@ -68,7 +69,7 @@ public final class JoinConnection implements AutoCloseable {
     /**
      * Takes the server's side of an accepted connection.
      *
-     * @param identity of the server; the caller sees the certificate of its authority too
+     * @param identity the server's identity; the peer also receives the certificate of its CA
      */
     public static JoinConnection accept(Socket plain, TlsIdentity identity) throws IOException {
         try {
@@ -100,7 +101,7 @@ public final class JoinConnection implements AutoCloseable {
         return socket.getLocalAddress();
     }
 
-    /** The certificate of the server's authority, which has the fingerprint in the token. */
+    /** Returns the certificate of the server's CA, whose fingerprint matches the token. */
     public X509Certificate authority() throws IOException {
         Certificate[] chain = socket.getSession().getPeerCertificates();
         return (X509Certificate) chain[chain.length - 1];
@@ -123,7 +124,7 @@ public final class JoinConnection implements AutoCloseable {
         if (length < 0 || length > MESSAGE_BYTES_MAX) {
             throw new IOException("a message of " + Integer.toUnsignedString(length) + " bytes");
         }
-        // The memory grows with the bytes that arrive.
+        // Allocates memory only as the bytes arrive.
         byte[] bytes = in.readNBytes(length);
         if (bytes.length < length) {
             throw new EOFException("the connection ended within a message");
@@ -140,7 +141,7 @@ public final class JoinConnection implements AutoCloseable {
         socket.close();
     }
 
-    /** Trusts metadata servers of one authority. */
+    /** Trusts only metadata servers whose certificate was issued by one particular CA. */
     private record PinnedAuthority(String fingerprint) implements X509TrustManager {
         @Override
         public void checkServerTrusted(X509Certificate[] chain, @Nullable String type)

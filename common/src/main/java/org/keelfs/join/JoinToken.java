@@ -13,21 +13,21 @@ import org.keelfs.base.FsException;
 import org.keelfs.crypto.OneTimeSecret;
 
 /**
- * An invitation to a cluster, as one word for a command line: {@code keelfs-} and, in base64url
- * (RFC 4648),
+ * An invitation to join a cluster, encoded as a single word for the command line. It consists of
+ * {@code keelfs-} and the following bytes in base64url (RFC 4648).
  *
  * <pre>
  * offset size
  *      0    1  version of this format, 2
- *      1   32  SHA-256 of the certificate of the cluster's authority
+ *      1   32  SHA-256 of the certificate of the cluster's CA
  *     33   16  secret
  *     49    1  number of metadata servers
  *     50       for each: join port (2 bytes, big endian), length of the host (1), host (ASCII)
  * </pre>
  *
  * @param servers join ports of the metadata servers, unresolved; at least one
- * @param authority SHA-256 of the authority's certificate, lower-case hex
- * @param secret works once
+ * @param authority SHA-256 of the CA's certificate, lower-case hex
+ * @param secret the secret, which can be used only once
  */
 public record JoinToken(List<InetSocketAddress> servers, String authority, OneTimeSecret secret) {
     private static final String PREFIX = "keelfs-";
@@ -35,7 +35,7 @@ public record JoinToken(List<InetSocketAddress> servers, String authority, OneTi
     private static final int AUTHORITY_BYTES = 32;
     private static final int HEAD_BYTES = 1 + AUTHORITY_BYTES + OneTimeSecret.BYTES + 1;
 
-    /** The word for the command line. */
+    /** Returns the token as a single word for the command line. */
     public String encoded() {
         int serverBytes =
                 servers.stream().mapToInt(each -> 3 + each.getHostString().length()).sum();
@@ -52,7 +52,7 @@ public record JoinToken(List<InetSocketAddress> servers, String authority, OneTi
         return PREFIX + Base64.getUrlEncoder().withoutPadding().encodeToString(bytes.array());
     }
 
-    /** Reads the word. EINVAL when it is not complete. */
+    /** Parses an encoded token. Throws EINVAL if it is incomplete. */
     public static JoinToken decode(String text) {
         try {
             if (text.startsWith(PREFIX)) {

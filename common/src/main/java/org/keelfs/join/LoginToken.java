@@ -10,9 +10,9 @@ import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 import org.keelfs.wire.proto.PeopleProto.ChangePeopleReply;
 
 /**
- * What a person needs for a login, as one word: her name, a colon, and a {@link JoinToken}. Its
- * secret stands in for her password until she has set one. A secret of zeros makes the word a mere
- * address.
+ * Everything that a user needs to log in, as a single word: the user name, a colon, and a {@link
+ * JoinToken}. The token's secret replaces the password until the user has set one. If the secret is
+ * all zeros, the token is merely an address.
  */
 public record LoginToken(String user, JoinToken cluster) {
     /** Names of users and groups, as useradd(8) takes them. */
@@ -49,7 +49,7 @@ public record LoginToken(String user, JoinToken cluster) {
         return of(user, members, reply.getAuthority(), secret);
     }
 
-    /** Reads the word. EINVAL when it is not complete. */
+    /** Parses an encoded token. Throws EINVAL if it is incomplete. */
     public static LoginToken decode(String text) {
         int colon = text.indexOf(':');
         try {

@@ -1,4 +1,7 @@
-/** How a host without a certificate asks to join a cluster. */
+/**
+ * The protocol by which a host without a certificate joins a cluster, the tokens that it uses, and
+ * the later renewal of certificates.
+ */
 @NullMarked
 package org.keelfs.join;
 

@@ -3,14 +3,15 @@ package org.keelfs.lease;
 import org.keelfs.base.Invariant;
 
 /**
- * The mount's half of the lease on one inode: counts users and returns the lease. Guarded by its
- * driver's lock.
+ * The mount's state machine for the lease on one inode. A lease lets the mount cache or change the
+ * inode until the server recalls it. This class counts the uses of the lease and tracks the steps
+ * of returning it, while its driver performs the I/O. Guarded by the driver's lock.
  *
- * <p>A lease is held, then <em>recalled</em>, then <em>closing</em>. A recalled lease accepts new
- * I/O of the kernel, because the invalidation of the kernel's pages waits for this I/O, but no new
- * calls. A closing lease accepts no new use at all. After the last use the driver flushes and
- * returns the lease (DESIGN, "Leases"). Grants, recalls and answers arrive in the order in which
- * the server sent them.
+ * <p>A lease is held, then <em>recalled</em>, then <em>closing</em>. A recalled lease accepts no
+ * new calls, but still accepts reads and writes from the kernel, because the invalidation of the
+ * kernel's pages waits for them. A closing lease accepts no new use at all. After the last use the
+ * driver flushes and returns the lease (DESIGN, "Leases"). Grants, recalls and replies arrive in
+ * the order in which the server sent them.
  */
 public final class LeaseHolder {
     private enum Phase {
@@ -19,9 +20,9 @@ public final class LeaseHolder {
         LAST_TIME_SLICE,
         RECALLED,
         CLOSING,
-        /** Still closing. The return is sent, and nothing stays. */
+        /** Still closing. The return has been sent, and the mount keeps no lease. */
         RETURN_SENT,
-        /** Still closing. The return is sent, and READ stays. */
+        /** Still closing. The return has been sent, and the mount keeps READ. */
         DOWNGRADE_SENT,
         /** Still closing. The lease is lost, but the driver may still be flushing it. */
         LOST
@@ -44,7 +45,7 @@ public final class LeaseHolder {
     private long generation;
     private int users;
 
-    /** Users other than I/O of the kernel. */
+    /** Number of active uses other than reads and writes from the kernel. */
     private int calls;
 
     /** The current return, or else the last one. */
@@ -63,13 +64,14 @@ public final class LeaseHolder {
         return generation;
     }
 
-    /** The mode that stays after the current recall. */
+    /** Returns the mode that the mount keeps after the current recall. */
     public LeaseMode keep() {
         return keep;
     }
 
     /**
-     * The mount creates an inode that the server does not know yet, and holds WRITE from now on.
+     * Records that the mount created an inode that the server does not know yet. The mount holds
+     * WRITE from now on.
      */
     public void onMade() {
         Invariant.check(mode == LeaseMode.NONE && phase == Phase.HELD, "a new inode is leased");
@@ -95,7 +97,7 @@ public final class LeaseHolder {
         return phase.compareTo(Phase.CLOSING) >= 0;
     }
 
-    /** Whether programs may see state that is cached under {@code needed}. */
+    /** Returns whether applications may see state that is cached under {@code needed}. */
     boolean covers(LeaseMode needed) {
         return takesCalls() && mode.covers(needed);
     }
@@ -121,8 +123,8 @@ public final class LeaseHolder {
     }
 
     /**
-     * Uses the lease until {@link #endUse} (as I/O of the kernel) for one look at cached state. The
-     * caller keeps nothing, so this is also allowed on a recalled lease.
+     * Uses the lease for a single read of cached state, until {@link #endUse} (called as for kernel
+     * I/O). The caller retains nothing, so this is also allowed on a recalled lease.
      *
      * @return false when the caller needs a new grant first
      */
@@ -141,8 +143,8 @@ public final class LeaseHolder {
     }
 
     /**
-     * Whether I/O of the kernel is the only use. A recalled lease then sees no more calls that open
-     * the file.
+     * Returns whether the lease is used by nothing but kernel I/O. For a recalled lease, this means
+     * that no further call will open the file.
      */
     public boolean isWithoutCalls() {
         return calls == 0;
@@ -180,8 +182,8 @@ public final class LeaseHolder {
     }
 
     /**
-     * The server recalls the lease; {@code keepMode} may stay. The mount also returns a lease that
-     * it does not hold, because the server waits for the return.
+     * Handles a recall, which allows the mount to keep {@code keepMode}. The mount returns even a
+     * lease that it does not hold, because the server waits for the return.
      *
      * @return whether the driver must start the return now
      */
@@ -220,7 +222,8 @@ public final class LeaseHolder {
     }
 
     /**
-     * Programs may go on with the lease until {@link #endTimeSlice}. Only right after its recall.
+     * Lets applications keep using the lease until {@link #endTimeSlice}. Call this only
+     * immediately after the recall.
      */
     public void beginLastTimeSlice() {
         Invariant.check(phase == Phase.RECALLED, "a last time slice without a recall");
@@ -237,13 +240,16 @@ public final class LeaseHolder {
         phase = isInLastTimeSlice() ? Phase.RECALLED : phase;
     }
 
-    /** The kernel's caches are empty. From now on the lease accepts no new use. */
+    /** Called once the kernel's caches are empty. From now on the lease accepts no new use. */
     public void beginClosing() {
         Invariant.check(phase != Phase.HELD, "a lease closes without a recall");
         phase = Phase.CLOSING;
     }
 
-    /** The lease is flushed, and its return leaves now. {@code keepMode} stays. */
+    /**
+     * Records that the lease has been flushed and its return is being sent. The mount keeps {@code
+     * keepMode}.
+     */
     public void onReturnSent(LeaseMode keepMode) {
         if (isClosing() && phase != Phase.LOST) {
             phase = keepMode == LeaseMode.READ ? Phase.DOWNGRADE_SENT : Phase.RETURN_SENT;
@@ -251,9 +257,10 @@ public final class LeaseHolder {
     }
 
     /**
-     * The mode to reclaim from a restarted server. The last server may have taken an unanswered
-     * return, and granted the lease to another mount. The lease on a new inode is not reclaimed: it
-     * comes with the answer to the create command.
+     * Returns the mode to reclaim from a restarted server. A mode whose return was sent is not
+     * reclaimed, because the previous server may have processed the return without replying, and
+     * granted the lease to another mount. Nor is the lease on a new inode, which comes with the
+     * reply to the create command.
      */
     public LeaseMode toReclaim() {
         if (grantPending || phase == Phase.RETURN_SENT) {
@@ -280,9 +287,10 @@ public final class LeaseHolder {
     }
 
     /**
-     * The server has taken this generation back; {@code left} stays.
+     * Records that the server has accepted the return of this generation. The mount keeps {@code
+     * left}.
      *
-     * @return false when the lease was lost meanwhile, or recalled under another generation
+     * @return false if the lease was lost in the meantime, or recalled under another generation
      */
     public boolean onReturned(long returned, LeaseMode left, long leftGeneration) {
         if (!isClosing() || phase == Phase.LOST || returned != generation) {
@@ -297,10 +305,11 @@ public final class LeaseHolder {
     }
 
     /**
-     * A restarted server has granted the lease again, under a new generation. All uses continue,
-     * and a return that has begun continues too.
+     * Records that a restarted server has granted the lease again, under a new generation. All uses
+     * continue, and so does a return that has begun.
      *
-     * @return false when the lease was returned meanwhile; the server must learn that
+     * @return false if the lease was returned in the meantime, in which case the server must be
+     *     told
      */
     public boolean onReclaimed(long newGeneration) {
         if (mode == LeaseMode.NONE) {
@@ -311,10 +320,11 @@ public final class LeaseHolder {
     }
 
     /**
-     * The lease is lost, alone or with the session. Current users go on with the data that they
-     * have. A closing lease stays closed until {@link #endLostReturn}, because its return would
-     * empty the caches of the next lease. Any other lease can be granted again at once, because the
-     * invalidation of the kernel's pages may wait for I/O that needs the next lease.
+     * Records that the lease is lost, alone or with the session. Current users continue with the
+     * data that they have. A closing lease stays closed until {@link #endLostReturn}, because its
+     * return would empty the caches of the next lease. Any other lease can be granted again at
+     * once, because the invalidation of the kernel's pages may wait for I/O that needs the next
+     * lease.
      */
     public void onLost() {
         phase = isClosing() ? Phase.LOST : Phase.HELD;
@@ -339,8 +349,9 @@ public final class LeaseHolder {
     }
 
     /**
-     * The lease was broken during a suspension. A return that flushes already goes on to its end:
-     * it would empty the caches of the next lease.
+     * Records that the lease was broken while the session was suspended. A return that is already
+     * flushing runs to completion first, because it would otherwise empty the caches of the next
+     * lease.
      */
     public void onBroken() {
         if (isClosing()) {
@@ -351,7 +362,7 @@ public final class LeaseHolder {
         }
     }
 
-    /** Laws that hold between any two inputs. */
+    /** Checks the invariants that hold between any two inputs. */
     public void invariants() {
         Invariant.check(users >= calls && calls >= 0, "%d users, %d calls", users, calls);
     }

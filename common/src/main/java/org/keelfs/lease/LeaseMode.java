@@ -1,11 +1,17 @@
 package org.keelfs.lease;
 
-/** Rights of a session on an inode. Each mode includes the modes before it. */
+/** What a lease allows a session to do with an inode. Each mode includes the modes before it. */
 public enum LeaseMode {
     NONE,
-    /** Cache attributes, names (also absent ones), layout and data. Shared with other READs. */
+    /**
+     * Allows caching attributes, directory entries (including negative ones), layout and data.
+     * Several sessions can hold READ at once.
+     */
     READ,
-    /** Also change and buffer. No other session has a lease on the inode then. */
+    /**
+     * Also allows changing the inode and buffering the changes. No other session has a lease on the
+     * inode then.
+     */
     WRITE;
 
     /** Whether this mode includes {@code needed}. */

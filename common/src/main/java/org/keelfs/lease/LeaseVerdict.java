@@ -1,6 +1,9 @@
 package org.keelfs.lease;
 
-/** What has become of a lease during a suspension. The ordinals are on the wire. */
+/**
+ * What happened to a lease while its session was suspended for being unreachable. The ordinals are
+ * part of the wire format.
+ */
 public enum LeaseVerdict {
     /** The session does not get the lease back. */
     LOST,

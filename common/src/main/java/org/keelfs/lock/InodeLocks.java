@@ -12,17 +12,17 @@ import org.keelfs.base.Invariant;
 import org.keelfs.model.SessionId;
 
 /**
- * Held and awaited file locks of one inode. The server has the locks of all sessions here, a mount
- * has its own. Confined to its owner.
+ * The granted and awaited file locks of one inode. The server keeps the locks of all sessions in
+ * this structure, and a mount keeps its own. Confined to its owner.
  *
- * <p>As in Linux, only held locks forbid a new one. Waiting requests do not, so readers can keep a
- * writer waiting. A released range goes to the waiting requests in their order.
+ * <p>As in Linux, only granted locks block a new one. Waiting requests do not, so readers can
+ * starve a writer. A released range goes to the waiting requests in order of arrival.
  */
 public final class InodeLocks {
     /* Ranges of each owner by their start, without overlaps. Neighbours of one type are merged. */
     private final Map<LockOwner, TreeMap<Long, RangeLock>> held = new LinkedHashMap<>();
 
-    /** Wanted locks by token, the longest wait first. */
+    /** Requested locks by token, the longest wait first. */
     private final Map<Long, RangeLock> waiting = new LinkedHashMap<>();
 
     private final ObjIntConsumer<SessionId> total;
@@ -64,7 +64,10 @@ public final class InodeLocks {
 
     // ---- asking ----
 
-    /** The first lock in the file that belongs to another owner and forbids this one, or null. */
+    /**
+     * Returns the first lock in the file that belongs to another owner and conflicts with this one,
+     * or null.
+     */
     public @Nullable RangeLock conflict(RangeLock wanted) {
         RangeLock first = null;
         for (TreeMap<Long, RangeLock> ranges : held.values()) {
@@ -76,7 +79,7 @@ public final class InodeLocks {
         return first;
     }
 
-    /** Passes on every owner whose locks forbid this one. */
+    /** Passes to the sink every owner whose locks conflict with this one. */
     public void forEachBlocker(RangeLock wanted, Consumer<LockOwner> sink) {
         for (Map.Entry<LockOwner, TreeMap<Long, RangeLock>> entry : held.entrySet()) {
             if (firstConflict(entry.getValue(), wanted) != null) {
@@ -109,7 +112,7 @@ public final class InodeLocks {
     public boolean holds(RangeLock wanted) {
         TreeMap<Long, RangeLock> ranges = held.get(wanted.owner());
         Map.Entry<Long, RangeLock> at = ranges == null ? null : ranges.floorEntry(wanted.start());
-        // Neighbours of one type are merged, so a single range must cover the wanted one.
+        // Adjacent ranges of one type are merged, so a single range must cover the requested one.
         return at != null
                 && at.getValue().end() >= wanted.end()
                 && at.getValue().exclusive() == wanted.exclusive();
@@ -264,7 +267,7 @@ public final class InodeLocks {
 
     // ---- waiting ----
 
-    /** Adds a wait behind all others, under an unused token. */
+    /** Adds a request at the end of the wait queue, under an unused token. */
     public void await(long token, RangeLock wanted) {
         Invariant.check(waiting.put(token, wanted) == null, "a token of a wait is in use");
     }
@@ -274,12 +277,12 @@ public final class InodeLocks {
         return waiting.get(token);
     }
 
-    /** Ends a wait. Returns whether there was one. */
+    /** Removes a request from the wait queue. Returns whether it was there. */
     public boolean leave(long token) {
         return waiting.remove(token) != null;
     }
 
-    /** All wanted locks by token, the longest wait first. */
+    /** Returns all requested locks by token, the longest wait first. */
     public Map<Long, RangeLock> waits() {
         return waiting;
     }
@@ -288,8 +291,8 @@ public final class InodeLocks {
     public record Granted(long token, RangeLock lock) {}
 
     /**
-     * Gives a lock to the first wait that no held lock forbids. The caller repeats this until the
-     * result is null.
+     * Grants the first waiting request that conflicts with no held lock. The caller repeats this
+     * until the result is null.
      */
     public @Nullable Granted grantNext() {
         for (Map.Entry<Long, RangeLock> wait : waiting.entrySet()) {
@@ -306,7 +309,7 @@ public final class InodeLocks {
         return null;
     }
 
-    /** Laws that hold between any two inputs. */
+    /** Checks the invariants that hold between any two inputs. */
     public void invariants() {
         int count = 0;
         List<RangeLock> all = held();

@@ -3,22 +3,25 @@ package org.keelfs.lock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Answer to a {@link LockOp}.
+ * The reply to a {@link LockOp}.
  *
- * @param conflict a lock that forbids the wanted one, or null
+ * @param conflict a lock that conflicts with the requested one, or null
  * @param delegated whether the session grants all locks of this inode itself from now on, until the
  *     server recalls this delegation
  */
 public record LockAnswer(Status status, @Nullable RangeLock conflict, boolean delegated) {
     /** Outcome of an operation. */
     public enum Status {
-        /** Done. For a test: no lock forbids the wanted one. */
+        /** The operation succeeded. For a test, no lock conflicts with the requested one. */
         DONE,
-        /** Another lock forbids the wanted one, and the request must not wait. */
+        /** Another lock conflicts with the requested one, and the request is non-blocking. */
         CONFLICT,
         /** The request waits. The session gets a notice when it has the lock. */
         WAITING,
-        /** Another session must hand over first. The session asks again after a notice. */
+        /**
+         * Another session must return its lock delegation first. The session retries after a
+         * notice.
+         */
         RECALLING,
         /** Waiting would close a cycle of waits. */
         DEADLOCK,
@@ -29,8 +32,8 @@ public record LockAnswer(Status status, @Nullable RangeLock conflict, boolean de
         /** A later request has overtaken this one, or it is too old to be known. No effect. */
         STALE,
         /**
-         * Ask again later: the server does not know all locks of before its restart yet, or has no
-         * room.
+         * Retry later: the server has not yet learned all locks from before its restart, or has no
+         * capacity left.
          */
         GRACE,
         /** Too late to reclaim the lock, or another session has a conflicting one. */

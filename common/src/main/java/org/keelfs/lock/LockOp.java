@@ -6,7 +6,7 @@ import java.util.List;
 public sealed interface LockOp {
     /** A request about one range of one owner. */
     sealed interface OfRange extends LockOp {
-        /** The wanted lock. When it is released, its type does not matter. */
+        /** The requested lock. For an unlock, its type is ignored. */
         RangeLock range();
     }
 
@@ -26,10 +26,10 @@ public sealed interface LockOp {
         }
     }
 
-    /** Ask for a lock that forbids this one. */
+    /** Find a lock that conflicts with this one. */
     record Test(RangeLock range) implements OfRange {}
 
-    /** End a wait, unless the lock is granted already. */
+    /** Cancel a waiting request, unless the lock has already been granted. */
     record Cancel(RangeLock range, long waiter) implements OfRange {}
 
     /** Return a delegation, with all locks that were granted under it. */

@@ -3,13 +3,14 @@ package org.keelfs.lock;
 /**
  * Times and limits of the lock table.
  *
- * @param quietNs the server delegates the locks of an inode only this long after the last wait, or
- *     the last use by another session
- * @param rangesPerInodeMax ranges of one session on one inode; a hand-over must fit into one
- *     message
- * @param delegationsMax inodes whose locks one session may grant itself; each one takes 1 KiB there
- * @param bytesMax heap for new locks; one session gets half. Locks that mounts have already may
- *     take half as much again
+ * @param quietNs how long after the last wait, or the last use by another session, the server may
+ *     delegate the locks of an inode
+ * @param rangesPerInodeMax most ranges of one session on one inode, limited because a returned
+ *     delegation must fit into one message
+ * @param delegationsMax most inodes whose locks one session may grant itself; each takes 1 KiB on
+ *     the mount
+ * @param bytesMax heap budget for new locks, of which one session gets half. Locks that mounts
+ *     already hold may take half as much again
  */
 public record LockTableConfig(
         long quietNs, int rangesPerInodeMax, int delegationsMax, long bytesMax) {

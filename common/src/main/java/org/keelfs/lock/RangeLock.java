@@ -3,12 +3,13 @@ package org.keelfs.lock;
 import org.keelfs.base.Invariant;
 
 /**
- * A lock on a range of bytes, held or wanted.
+ * A held or requested lock on a range of bytes.
  *
- * @param exclusive a write lock, else a read lock
+ * @param exclusive true for a write lock, false for a read lock
  * @param start first byte, from 0
- * @param end last byte, at least start; {@link #END_MAX}: to the end of the file, however it grows
- * @param process for F_GETLK: the mount's number for the process that set the lock; 0: unknown
+ * @param end last byte, at least start; {@link #END_MAX} extends to the end of the file, however it
+ *     grows
+ * @param process the mount's number for the process that set the lock, for F_GETLK; 0 if unknown
  */
 public record RangeLock(LockOwner owner, boolean exclusive, long start, long end, long process) {
     /** The kernel's OFFSET_MAX. */

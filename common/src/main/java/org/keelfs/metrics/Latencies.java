@@ -55,7 +55,10 @@ public final class Latencies {
         return sumNs;
     }
 
-    /** The counts since {@code before}; all counts if counting began again meanwhile. */
+    /**
+     * Returns the counts added since {@code before}, or all counts if the histogram was reset in
+     * between.
+     */
     public Latencies since(Latencies before) {
         var more = new long[BUCKETS];
         for (int i = 0; i < BUCKETS; i++) {

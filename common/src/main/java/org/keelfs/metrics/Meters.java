@@ -23,8 +23,9 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * The metrics of one process. The values are read only when Prometheus asks, so they cost nothing
- * else. Filled by one thread at the start, read by any.
+ * The registry of one process's metrics. Values are read only when Prometheus scrapes them, so they
+ * cost nothing in between. One thread registers the metrics at startup, and any thread may read
+ * them.
  */
 public final class Meters {
     private static final double NS = 1e9;
@@ -140,7 +141,7 @@ public final class Meters {
         return text.toString(StandardCharsets.UTF_8);
     }
 
-    /** For metrics with few labels. */
+    /** Turns a fixed map from label value to supplier into samples, for metrics with few labels. */
     public static Supplier<Stream<Sample>> of(Map<String, DoubleSupplier> values) {
         var sorted = new java.util.TreeMap<>(values);
         return () ->

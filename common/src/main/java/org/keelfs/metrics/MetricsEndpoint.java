@@ -8,7 +8,7 @@ import org.keelfs.port.HttpCall;
 import org.keelfs.port.OpenPort;
 
 /**
- * Answers GET /metrics in the text format of Prometheus. It has no authentication: use it on
+ * Serves GET /metrics in the text format of Prometheus. It has no authentication, so it listens on
  * loopback only.
  */
 public final class MetricsEndpoint implements AutoCloseable {

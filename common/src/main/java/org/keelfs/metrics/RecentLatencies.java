@@ -3,8 +3,8 @@ package org.keelfs.metrics;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The latencies of the last half minute to a minute. The owner passes the whole count of a
- * histogram from time to time. Used by one thread.
+ * Derives the latencies of the last 30 to 60 seconds from a cumulative histogram. The owner
+ * periodically passes in the histogram's totals. Used by one thread.
  */
 public final class RecentLatencies {
     private static final long WINDOW_NS = TimeUnit.SECONDS.toNanos(30);
@@ -14,7 +14,7 @@ public final class RecentLatencies {
     private Latencies lastWindowStart = Latencies.NONE;
     private long windowStartNs;
 
-    /** Takes everything that was counted up to now. */
+    /** Records the histogram's current totals. */
     public void onCount(Latencies all, long nowNs) {
         if (windowStartNs == 0 || nowNs - windowStartNs >= WINDOW_NS) {
             windowStartNs = nowNs;

@@ -6,7 +6,7 @@ import org.keelfs.metrics.Meters.Sample;
 import org.keelfs.rpc.RpcStatistics;
 import org.keelfs.rpc.Rpcs;
 
-/** Metrics of a transport, the same in every process. */
+/** Registers the metrics of an RPC transport, which every kind of process exports. */
 public final class RpcMetrics {
     private RpcMetrics() {}
 

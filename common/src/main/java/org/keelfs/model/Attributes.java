@@ -10,7 +10,7 @@ package org.keelfs.model;
  * @param gid group, unsigned 32 bits
  * @param linkCount st_nlink
  * @param rdev device number of a device node, else 0 (Linux's 32-bit encoding of the FUSE protocol)
- * @param size bytes; of a symlink the length of its target
+ * @param size bytes; for a symlink, the length of its target
  * @param allocatedSectors 4 KiB sectors that hold data; st_blocks is eight times this
  * @param atimeNs nanoseconds since 1970, as are the next three
  * @param mtimeNs last change of content
@@ -18,7 +18,7 @@ package org.keelfs.model;
  * @param btimeNs creation
  * @param flags inode flags of FS_IOC_GETFLAGS (immutable 0x10, append-only 0x20), and {@link
  *     #SHARED_DEVICE}
- * @param version raised by every change of the inode, so that of two copies the newer is known
+ * @param version incremented by every change of the inode, which shows the newer of two copies
  */
 public record Attributes(
         InodeId inode,
@@ -37,11 +37,15 @@ public record Attributes(
         int flags,
         long version) {
     /**
-     * Flag of a shared block device. Linux reserves this bit (FS_RESERVED_FL), and never gets it.
+     * Flag of a shared block device. Linux reserves this bit (FS_RESERVED_FL), and it is never
+     * passed to the kernel.
      */
     public static final int SHARED_DEVICE = 0x80000000;
 
-    /** Whether several hosts write this file by rule R8, and no mount may. */
+    /**
+     * Returns whether this file is a shared block device, which several hosts write under rule R8
+     * and no mount may write.
+     */
     public boolean isSharedDevice() {
         return (flags & SHARED_DEVICE) != 0;
     }
@@ -63,7 +67,7 @@ public record Attributes(
         return withOwnership(newMode, newUid, newGid, linkCount, flags);
     }
 
-    /** The same attributes under another inode number. */
+    /** Returns a copy with another inode number. */
     public Attributes withInode(InodeId number) {
         return new Attributes(
                 number,

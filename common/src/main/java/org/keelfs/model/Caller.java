@@ -5,15 +5,15 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The process that asks for an operation.
+ * The credentials of the process that requests an operation.
  *
  * @param uid effective (file system) user, unsigned 32 bits
  * @param gid effective group
  * @param groups supplementary groups, sorted ascending as signed ints; empty when the adapter does
  *     not know them
  * @param capabilities effective capabilities, one bit each
- * @param mapped the ids for whose files the capabilities count; null in the user namespace of the
- *     mount
+ * @param mapped the ids to whose files the capabilities apply; null if the caller is in the user
+ *     namespace of the mount
  */
 public record Caller(
         int uid, int gid, int[] groups, long capabilities, @Nullable MappedIds mapped) {
@@ -44,12 +44,15 @@ public record Caller(
         return uid == 0;
     }
 
-    /** Whether the capability counts for the whole file system, as capable() in Linux. */
+    /** Returns whether the capability applies to the whole file system, like capable() in Linux. */
     public boolean has(LinuxCapability capability) {
         return mapped == null && holds(capability);
     }
 
-    /** Whether the capability counts for this file, as capable_wrt_inode_uidgid() in Linux. */
+    /**
+     * Returns whether the capability applies to this file, like capable_wrt_inode_uidgid() in
+     * Linux.
+     */
     public boolean has(LinuxCapability capability, Attributes file) {
         return holds(capability)
                 && (mapped == null
@@ -71,7 +74,7 @@ public record Caller(
         return (capabilities & capability.bit()) != 0;
     }
 
-    /** The same caller with one more supplementary group. */
+    /** Returns a copy with one more supplementary group. */
     public Caller withGroup(int group) {
         int[] more = Arrays.copyOf(groups, groups.length + 1);
         more[groups.length] = group;

@@ -1,7 +1,8 @@
 package org.keelfs.model;
 
 /**
- * Number of a chunk, 64 bits. The metadata server draws it and never uses it twice in a cluster.
+ * The 64-bit number of a chunk. The metadata server allocates it, and never reuses it within a
+ * cluster.
  */
 public record ChunkId(long value) implements Comparable<ChunkId> {
     // Written out for speed, as in InodeId.

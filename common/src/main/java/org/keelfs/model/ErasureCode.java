@@ -4,7 +4,8 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 
 /**
- * A systematic Reed-Solomon code. Any {@code data} of its fragments give all others.
+ * A systematic Reed-Solomon code. Any {@code data} of its fragments suffice to reconstruct all
+ * others.
  *
  * @param data k, 2 to 12
  * @param parity m, 1 to 4. The first parity fragment is the XOR of the data fragments
@@ -45,7 +46,7 @@ public record ErasureCode(int data, int parity) {
         return data + parity;
     }
 
-    /** The fewest hosts that keep the data when one of them is lost. */
+    /** Returns the smallest number of hosts with which the data survives the loss of one host. */
     public int hostsMin() {
         return Math.ceilDiv(fragments(), parity);
     }

@@ -8,7 +8,7 @@ public record InodeId(long value) implements Comparable<InodeId>, Leasable {
     /** The root directory of a volume. */
     public static final InodeId ROOT = new InodeId(1);
 
-    /** The 19 bits above these have the number of a snapshot. Mounts use the highest bit. */
+    /** The 19 bits above these hold the number of a snapshot. Mounts use the highest bit. */
     private static final int LIVE_BITS = 44;
 
     /** The highest number of a live inode. */
@@ -24,7 +24,8 @@ public record InodeId(long value) implements Comparable<InodeId>, Leasable {
         return this;
     }
 
-    // Written out: what a record brings takes long to become fast in a new JVM, and maps use this.
+    // Written by hand, because maps use this method, and the generated one of a record takes long
+    // to warm up in a new JVM.
     @Override
     public boolean equals(Object other) {
         return other instanceof InodeId that && that.value == value;
@@ -45,7 +46,7 @@ public record InodeId(long value) implements Comparable<InodeId>, Leasable {
         return "i" + Long.toUnsignedString(value);
     }
 
-    /** The number of the snapshot that has this inode; 0 for a live inode. */
+    /** Returns the number of the snapshot that contains this inode, or 0 for a live inode. */
     public int snapshot() {
         return (int) (value >>> LIVE_BITS) & SNAPSHOT_DIRECTORY;
     }
@@ -69,9 +70,9 @@ public record InodeId(long value) implements Comparable<InodeId>, Leasable {
     }
 
     /**
-     * The same inode in a snapshot.
+     * Returns the id that this inode has in a snapshot.
      *
-     * @param snapshot 1 to {@link #SNAPSHOT_MAX}; 0: the live inode
+     * @param snapshot 1 to {@link #SNAPSHOT_MAX}, or 0 for the live inode
      */
     public InodeId inSnapshot(int snapshot) {
         return new InodeId((value & LIVE_MAX) | (long) snapshot << LIVE_BITS);

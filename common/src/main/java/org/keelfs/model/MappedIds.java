@@ -3,8 +3,8 @@ package org.keelfs.model;
 import java.util.List;
 
 /**
- * The ids that a user namespace maps. Capabilities in it count only for files of these ids
- * (user_namespaces(7)).
+ * The ids that a user namespace maps. Capabilities in the namespace apply only to files owned by
+ * these ids (user_namespaces(7)).
  *
  * @param uids as the mount sees them
  * @param gids as the mount sees them

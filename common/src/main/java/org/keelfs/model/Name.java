@@ -8,14 +8,18 @@ import java.util.Arrays;
  * unsigned. The operations check the length and the special names.
  */
 public final class Name implements Comparable<Name> {
-    /** The directory of the snapshots. Only the root of a volume has it, and does not list it. */
+    /**
+     * The name of the snapshot directory. It exists only in the root of a volume, and is hidden
+     * from listings.
+     */
     public static final Name SNAPSHOTS = of(".snapshots");
 
     /** NAME_MAX of limits.h. */
     public static final int BYTES_MAX = 255;
 
     /**
-     * In a private volume: an encrypted name has up to 363 bytes, behind "user." for an attribute.
+     * The limit in a private volume, where an encrypted name has up to 363 bytes, plus the prefix
+     * "user." for an attribute.
      */
     public static final int ENCRYPTED_BYTES_MAX = 368;
 

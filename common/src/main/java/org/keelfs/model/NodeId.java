@@ -1,8 +1,8 @@
 package org.keelfs.model;
 
 /**
- * Number of a storage node, from 1, never used twice. The metadata server gives it at the first
- * registration.
+ * The number of a storage node, from 1 and never reused. The metadata server assigns it at the
+ * first registration.
  */
 public record NodeId(int value) implements Comparable<NodeId> {
     // Written out for speed, as in InodeId.
@@ -22,9 +22,9 @@ public record NodeId(int value) implements Comparable<NodeId> {
     }
 
     /**
-     * The node in a message.
+     * Returns the node's label for messages.
      *
-     * @param shared whether another store has this name. Commands then need the number
+     * @param shared whether another store has the same name, in which case commands need the number
      */
     public String label(String name, boolean shared) {
         return shared ? name + " (--id " + value + ")" : name;

@@ -13,7 +13,7 @@ package org.keelfs.model;
  * </pre>
  */
 public interface Payload {
-    /** Bytes behind the ciphertext of each stored sector. */
+    /** Number of bytes that follow the ciphertext in each stored sector. */
     int ENVELOPE_BYTES = 32;
 
     /** Bytes of one stored sector. */

@@ -3,12 +3,13 @@ package org.keelfs.model;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a session may do in its volume, and for whom it may speak. The rights are fixed when the
- * session opens (DESIGN, "Rights").
+ * The permissions of a session: what it may do in its volume, and which users and groups it may act
+ * as. They are fixed when the session opens (DESIGN, "Rights").
  *
- * @param uids users that a session below the role root may speak for. A person has one
- * @param gids groups that it may speak for. A person is in all of them
- * @param personGid the primary group if the session is a person's; null: it is a host's
+ * @param uids the users that a session without the root role may act as. A user's session has one
+ * @param gids the groups that it may act as. A user is a member of all of them
+ * @param personGid the primary group if the session belongs to a user, or null if it belongs to a
+ *     host
  */
 public record SessionRights(
         VolumeRole role, IdRanges uids, IdRanges gids, @Nullable Integer personGid) {
@@ -22,7 +23,7 @@ public record SessionRights(
     public static final SessionRights ROOT =
             new SessionRights(VolumeRole.ROOT, IdRanges.NONE, IdRanges.NONE, null);
 
-    /** Whether the servers check the rights of this session. */
+    /** Returns whether the session is unprivileged, so that the servers check its permissions. */
     public boolean isLimited() {
         return role != VolumeRole.ROOT;
     }
@@ -42,8 +43,8 @@ public record SessionRights(
     }
 
     /**
-     * Whether these rights include all of the others. A session whose rights are not included any
-     * more has to end.
+     * Returns whether these permissions include all of the others. A session whose permissions are
+     * no longer included must be terminated.
      */
     public boolean includes(SessionRights other) {
         return !isLimited()

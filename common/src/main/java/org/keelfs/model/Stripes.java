@@ -1,11 +1,12 @@
 package org.keelfs.model;
 
 /**
- * The places of the sectors of a pack's stream in its fragments.
+ * Maps the sectors of an erasure-coded chunk (pack) to its fragments. The pack's data is treated as
+ * one stream of sectors.
  *
- * <p>Cells of 16 sectors go to the data fragments in turn. The last stripe has smaller cells, and
- * ends with padding. A <em>row</em> is one sector of each fragment, and one word of the code. Each
- * fragment begins with its label, so row r is its sector r + 1.
+ * <p>Cells of 16 sectors go to the data fragments in round-robin order. The last stripe has smaller
+ * cells, and ends with padding. A <em>row</em> consists of one sector of each fragment, and forms
+ * one code word. Each fragment begins with its label, so row r is its sector r + 1.
  *
  * @param streamSectors at least 1
  */
@@ -34,12 +35,12 @@ public record Stripes(ErasureCode code, int streamSectors) {
         return Math.min(CELL, rows() - stripe * CELL);
     }
 
-    /** The data fragment that has a sector of the stream. */
+    /** Returns the data fragment that holds a sector of the stream. */
     public int fragmentOf(int sector) {
         return sector % stripeSectors() / cellOf(sector / stripeSectors());
     }
 
-    /** The row that has a sector of the stream. */
+    /** Returns the row that holds a sector of the stream. */
     public int rowOf(int sector) {
         int stripe = sector / stripeSectors();
         return stripe * CELL + sector % stripeSectors() % cellOf(stripe);

@@ -12,7 +12,10 @@ public record Timestamp(long epoch, long counter, long session) implements Compa
     /** Timestamp of a sector that was never written. It is below all others. */
     public static final Timestamp ZERO = new Timestamp(0, 0, 0);
 
-    /** The one timestamp of a pack or a fragment that was made in this epoch. */
+    /**
+     * Returns the single timestamp of an erasure-coded chunk (pack) or fragment that was created in
+     * this epoch.
+     */
     public static Timestamp ofPack(long epoch) {
         return new Timestamp(epoch, 1, 0);
     }

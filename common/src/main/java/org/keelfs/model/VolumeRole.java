@@ -2,10 +2,10 @@ package org.keelfs.model;
 
 /** What a session may do in its volume. Each role includes the ones before it. */
 public enum VolumeRole {
-    /** Reads what modes and ACLs allow to its ids. */
+    /** May read whatever modes and ACLs allow for the session's ids. */
     READER,
-    /** Also changes what modes and ACLs allow to its ids. */
+    /** May also change whatever modes and ACLs allow for the session's ids. */
     WRITER,
-    /** Speaks for every user, and for root. The servers do not check its rights. */
+    /** May act as any user, including root. The servers do not check its permissions. */
     ROOT
 }

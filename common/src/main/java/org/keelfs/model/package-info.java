@@ -1,4 +1,7 @@
-/** Ids and values of the domain; ordering and arithmetic only. */
+/**
+ * The identifiers and value types of the file system, such as inode ids, names, attributes and
+ * sector ranges. They contain no logic beyond ordering and arithmetic.
+ */
 @CheckReturnValue
 @NullMarked
 package org.keelfs.model;

@@ -36,9 +36,9 @@ public final class Acl {
     private static final int NO_ID = -1;
 
     /**
-     * The rights of one entry.
+     * The permissions of one entry.
      *
-     * @param id null for the others
+     * @param id null for the "others" entry
      */
     public record AclRight(String kind, @Nullable Integer id, int permissions) {}
 
@@ -52,7 +52,7 @@ public final class Acl {
         }
     }
 
-    /** An ACL fitted to a mode, and the mode fitted to it. */
+    /** An ACL and a mode that have been adjusted to agree with each other. */
     record Fitted(Acl acl, int mode) {}
 
     private final List<AclEntry> entries;
@@ -62,8 +62,8 @@ public final class Acl {
     }
 
     /**
-     * Decodes the value of the extended attribute. Null for a list without entries, which means no
-     * list.
+     * Decodes the value of the extended attribute. Returns null for a list without entries, which
+     * means that there is no ACL.
      */
     public static @Nullable Acl decode(byte[] value) {
         if (value.length == 0) {
@@ -120,7 +120,7 @@ public final class Acl {
         return out.array();
     }
 
-    /** The same list with other ids of users and groups. */
+    /** Returns a copy with the user and group ids translated. */
     public Acl withIds(IntUnaryOperator users, IntUnaryOperator groups) {
         return sorted(
                 entries.stream()
@@ -151,7 +151,7 @@ public final class Acl {
                         .toList());
     }
 
-    /** The list that says the same as these permission bits. */
+    /** Returns the ACL that is equivalent to these permission bits. */
     public static Acl ofMode(int mode) {
         return new Acl(
                 List.of(
@@ -160,7 +160,7 @@ public final class Acl {
                         new AclEntry(OTHER, mode & 7, NO_ID)));
     }
 
-    /** The list in which the entry of this group lacks the right to write. */
+    /** Returns a copy in which the entry of this group has no write permission. */
     public Acl withoutWrite(int gid) {
         return new Acl(
                 entries.stream()
@@ -173,8 +173,8 @@ public final class Acl {
     }
 
     /**
-     * The list with this entry for a group. The mask grows as needed, but no other entry gains by
-     * that.
+     * Returns a copy with this entry for a group. The mask grows as needed, but no other entry
+     * gains permissions from that.
      */
     public Acl withGroup(int gid, int permissions) {
         int mask = modeBits() >> 3 & 7;
@@ -190,19 +190,27 @@ public final class Acl {
         return sorted(changed);
     }
 
-    /** The list without the entry of a group. The mask goes with the last named entry. */
+    /**
+     * Returns a copy without the entry of a group. The mask is removed together with the last named
+     * entry.
+     */
     public Acl withoutGroup(int gid) {
         var rest = new Acl(entries.stream().filter(e -> e.tag != GROUP || e.id != gid).toList());
         boolean named = rest.entries.stream().anyMatch(e -> e.tag == USER || e.tag == GROUP);
         return named || rest.entries.size() == entries.size() ? rest : withoutNames();
     }
 
-    /** The rights of the owner, the owning group and the others, without named entries. */
+    /**
+     * Returns the permissions of the owner, the owning group and the others, without named entries.
+     */
     public Acl withoutNames() {
         return ofMode(modeBits() & (0707 | permissionsOf(GROUP_OBJ) << 3));
     }
 
-    /** The entries after the mask, for a file with these owners. */
+    /**
+     * Returns the effective permissions of each entry, with the mask applied, for a file with these
+     * owners.
+     */
     public List<AclRight> rights(int uid, int gid) {
         int mask = modeBits() >> 3 & 7;
         var rights = new ArrayList<AclRight>();
@@ -222,9 +230,10 @@ public final class Acl {
 
     /**
      * Returns the mode without the permission bits that would allow somebody more than this list
-     * does, for a program that checks only the mode. A named user may or may not be in the owning
-     * group, so that entry limits the bits of both the group and the others. A named group limits
-     * only the others, because members of the owning group have at least that group's permissions.
+     * does, for an application that checks only the mode. A named user may or may not be in the
+     * owning group, so that entry limits the bits of both the group and the others. A named group
+     * limits only the others, because members of the owning group have at least that group's
+     * permissions.
      *
      * @param mode the low 12 bits of st_mode
      * @param uid the file's owner
@@ -250,12 +259,12 @@ public final class Acl {
         return modeBits() & 070 & ~(permissionsOf(GROUP_OBJ) << 3);
     }
 
-    /** Whether each entry has all rights of the mask. */
+    /** Returns whether every entry grants all of the requested permission bits. */
     public boolean allowsEverybody(int mask) {
         return entries.stream().allMatch(e -> (e.permissions & mask) == mask);
     }
 
-    /** Whether permission bits can say the same. */
+    /** Returns whether the ACL can be expressed by mode bits alone. */
     public boolean isMinimal() {
         return entries.size() == 3;
     }
@@ -319,7 +328,9 @@ public final class Acl {
         return new Fitted(new Acl(changed), fitted);
     }
 
-    /** Whether a caller who does not own the file gets all rights of the mask. */
+    /**
+     * Returns whether a caller who does not own the file has all of the requested permission bits.
+     */
     public boolean allows(Caller caller, int owningGroup, int mask) {
         boolean inAGroup = false;
         for (AclEntry e : entries) {
@@ -348,8 +359,8 @@ public final class Acl {
     }
 
     /**
-     * Whether one of the ids of a session, which does not own the file, gets all rights of the
-     * mask.
+     * Returns whether one of the ids of a session that does not own the file has all of the
+     * requested permission bits.
      */
     public boolean allows(SessionRights rights, int owningGroup, int mask) {
         boolean matched = false;

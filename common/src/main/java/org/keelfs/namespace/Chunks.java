@@ -15,7 +15,10 @@ import org.keelfs.schema.PackedChunkRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeRow;
 
-/** Chunk maps: fills and empties positions, and counts references. */
+/**
+ * Maintains the chunk maps of files, and the reference counts of chunks. Clones and snapshots share
+ * chunks, so a chunk is removed only when its last reference is dropped.
+ */
 public final class Chunks {
     private Chunks() {}
 
@@ -27,7 +30,10 @@ public final class Chunks {
         return volume.chunkBytes();
     }
 
-    /** Puts a new chunk in its place. An unfinished removal may have left another chunk there. */
+    /**
+     * Inserts a new chunk at its position in the file. An unfinished removal may have left another
+     * chunk there.
+     */
     public static void add(NamespaceTables tables, ChunkRow chunk) {
         fill(tables, chunk.inode(), chunk.index(), chunk.id());
         tables.putChunk(chunk);
@@ -37,13 +43,13 @@ public final class Chunks {
         }
     }
 
-    /** The same for a new packed chunk. */
+    /** Inserts a new erasure-coded (packed) chunk at its position in the file. */
     public static void add(NamespaceTables tables, PackedChunkRow packed) {
         Packs.add(tables, packed);
         fill(tables, packed.inode(), packed.index(), packed.id());
     }
 
-    /** Puts a new chunk in the position of a packed one, over the same pack. */
+    /** Replaces a packed chunk with a new chunk that overlays the same pack. */
     public static void addOver(NamespaceTables tables, PackedChunkRow packed, ChunkRow chunk) {
         add(tables, chunk);
         release(tables, packed.id());
@@ -67,7 +73,7 @@ public final class Chunks {
         }
     }
 
-    /** Adds the reference of a snapshot, just before the live position gives up its own. */
+    /** Adds the reference of a snapshot, just before the live file drops its own. */
     public static void retainSaved(NamespaceTables tables, ChunkId id) {
         if (tables.chunk(id) instanceof ChunkRow row) {
             tables.putChunk(row.withReferences(row.references() + 1));
@@ -99,7 +105,7 @@ public final class Chunks {
         }
     }
 
-    /** Deletes the row, and makes its replicas garbage. */
+    /** Deletes the row, and queues the chunk's replicas for garbage collection. */
     static void remove(NamespaceTables tables, ChunkRow chunk) {
         if (chunk.pack() != 0) {
             Packs.release(tables, chunk.pack());
@@ -114,7 +120,10 @@ public final class Chunks {
         }
     }
 
-    /** A copy is OPEN or deleted, so it no longer needs its origin. */
+    /**
+     * Releases the origin of a copy that is now OPEN (sealed at a majority) or deleted, and so no
+     * longer needs it.
+     */
     public static void releaseOrigin(NamespaceTables tables, ChunkId origin) {
         ChunkRow row = chunkOrThrow(tables, origin);
         tables.putChunk(row.withCopies(row.copies() - 1));
@@ -131,8 +140,9 @@ public final class Chunks {
     }
 
     /**
-     * The file that the chunk was created for: in a snapshot if only that has the chunk there, else
-     * the live one. Null: both are gone.
+     * Returns the file that the chunk was created for. This is the file in a snapshot if only that
+     * version still has the chunk at its position, and otherwise the live file. Returns null if
+     * both are gone.
      */
     public static @Nullable InodeRow fileOf(Tables tables, ChunkRow chunk) {
         InodeId old =

@@ -16,19 +16,20 @@ import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.NamespaceTables;
 
 /**
- * Clones whole chunks by reference: both files then have the same frozen chunks. The metadata
- * server first recalls the leases of other sessions on both files. open(2) and {@code CommandGate}
- * check the rights to read and write. EAGAIN when a chunk of the source is not OPEN in an epoch
- * without a writer.
+ * Clones whole chunks by reference, so that both files share the same frozen (copy-on-write)
+ * chunks. The metadata server first recalls the leases of other sessions on both files. open(2) and
+ * {@code CommandGate} check the read and write permissions. Fails with EAGAIN when a chunk of the
+ * source is not OPEN in an epoch without a writer.
  *
  * @param source file to clone from
  * @param target file to clone to; its chunks in this range are dropped
  * @param sourceChunk first index in the source
  * @param targetChunk first index in the target
- * @param count chunks
+ * @param count number of chunks
  * @param size end of the cloned bytes in the target; a larger target keeps its size
- * @param allocatedDelta of the target, in sectors
- * @param killSuidgid a write by an unprivileged user clears setuid, setgid and capabilities
+ * @param allocatedDelta change of the target's allocation, in sectors
+ * @param killSuidgid whether to clear setuid, setgid and capabilities, as a write by an
+ *     unprivileged user does
  */
 public record CloneCommand(
         InodeId source,
@@ -67,7 +68,7 @@ public record CloneCommand(
         }
         for (int i = 0; i < count; i++) {
             ChunkId chunk = tables.chunkAt(source, sourceChunk + i);
-            // A packed chunk has no such row, and is frozen for ever.
+            // An erasure-coded (packed) chunk has no such row, and is permanently frozen.
             if (chunk != null && tables.chunk(chunk) instanceof ChunkRow row && !isCloneable(row)) {
                 throw new FsException(Errno.EAGAIN, chunk + " is not sealed for readers");
             }
@@ -76,8 +77,8 @@ public record CloneCommand(
     }
 
     /**
-     * The last chunk may have old bytes behind the source's end. They must not appear in front of
-     * the target's end.
+     * Checks that stale bytes beyond the end of the source, which its last chunk may contain, do
+     * not become visible within the target's size.
      */
     private boolean endsTogether(InodeRow from, InodeRow to, int chunkBytes) {
         long cloned = (long) count * chunkBytes;
@@ -112,7 +113,7 @@ public record CloneCommand(
         }
         InodeEdit edit =
                 InodeEdit.of(to).contentChanged(origin.timeNs()).grow(size, allocatedDelta);
-        // Old bytes behind the source's end are now behind the target's end.
+        // Stale bytes beyond the end of the source are now beyond the end of the target.
         long end = FileSize.chunkEnd(targetChunk + count - 1, Chunks.chunkBytes(tables, to));
         edit.trimBound =
                 edit.attributes.size() < end ? Math.max(edit.trimBound, end) : edit.trimBound;

@@ -9,16 +9,16 @@ import org.keelfs.model.InodeId;
 import org.keelfs.schema.InodeRow;
 
 /**
- * Result of a command.
+ * The result of a namespace command.
  *
  * @param errno null on success; otherwise why nothing changed
- * @param inode the inode created, changed or linked; after unlink and rename the removed inode, if
+ * @param inode the inode created, changed or linked; after unlink and rename, the removed inode if
  *     it still exists
- * @param parent the directory that changed; after rename the new parent
- * @param otherParent after rename the old parent, if it is another directory
- * @param moved after rename the inode that moved
- * @param entryPosition readdir cookie of the new entry, 0 without one
- * @param unlinked after unlink and rename the inode that lost a name, also if it is gone now
+ * @param parent the directory that changed; after rename, the new parent
+ * @param otherParent after rename, the old parent if it is another directory
+ * @param moved after rename, the inode that moved
+ * @param entryPosition readdir cookie of the new entry, or 0 if there is none
+ * @param unlinked after unlink and rename, the inode that lost a link, even if it no longer exists
  */
 public record CommandOutcome(
         @Nullable Errno errno,
@@ -28,7 +28,7 @@ public record CommandOutcome(
         @Nullable Attributes moved,
         long entryPosition,
         @Nullable InodeId unlinked) {
-    /** Success without anything to show. */
+    /** Success without any attributes to return. */
     public static final CommandOutcome DONE =
             new CommandOutcome(null, null, null, null, null, 0, null);
 
@@ -36,7 +36,7 @@ public record CommandOutcome(
         return new CommandOutcome(errno, null, null, null, null, 0, null);
     }
 
-    /** Returns this outcome of a success, or throws the errno of a refusal. */
+    /** Returns this outcome if the command succeeded, and otherwise throws its errno. */
     public CommandOutcome orThrow() {
         if (errno != null) {
             throw new FsException(errno);
@@ -44,12 +44,12 @@ public record CommandOutcome(
         return this;
     }
 
-    /** The inode after a command that always shows one, such as create. */
+    /** Returns the inode of a command that always returns one, such as create. */
     public Attributes inodeOrThrow() {
         return Objects.requireNonNull(inode);
     }
 
-    /** The inode that ended with the loss of its last name, or null. */
+    /** Returns the inode that was deleted because it lost its last link, or null. */
     public @Nullable InodeId gone() {
         return inode == null ? unlinked : null;
     }

@@ -11,53 +11,56 @@ import org.keelfs.model.InodeId;
 import org.keelfs.schema.QuotaRow;
 
 /**
- * Commands that a mount has answered to its programs and that the server does not know yet. They
- * are one sequence, sent in order, one batch at a time. So a crash of the mount loses a suffix and
- * never a command in the middle (DESIGN, "Metadata operations"). Confined to its driver's lock.
+ * The write-back queue of a mount's namespace commands. These commands have already been reported
+ * as complete to applications, but the server has not yet received them. They form one sequence and
+ * are sent in order, one batch at a time, so a crash of the mount loses a suffix and never a
+ * command in the middle (DESIGN, "Metadata operations"). Confined to its driver's lock.
  *
- * <p>A command waits for nothing but the server. So full or silent storage nodes never hold up a
- * change of names.
+ * <p>A command waits only for the metadata server, so full or unreachable storage nodes never delay
+ * a namespace change.
  *
  * @param <P> what the driver sends for a command
  */
 public final class CommandQueue<P> {
     /**
-     * Commands of one batch; the server refuses more. So one log record keeps others waiting for
-     * some ten milliseconds at most.
+     * Maximum number of commands in a batch; the server refuses more. This way one log record
+     * delays other work by some ten milliseconds at most.
      */
     public static final int BATCH_COMMANDS_MAX = 1024;
 
-    /** Bytes of one batch. A batch with its answers stays far below a frame. */
+    /** Maximum size of a batch. A batch and its replies stay far below the size of a frame. */
     public static final int BATCH_BYTES_MAX = 256 * 1024;
 
     /** With this many commands a batch is sent at once. */
     static final int BIG_COMMANDS = 256;
 
-    /** Commands that wait. Above this limit programs wait. About 1 KiB each. */
+    /**
+     * Maximum number of queued commands, about 1 KiB each. Beyond this limit, applications block.
+     */
     public static final int COMMANDS_MAX = (int) QuotaRow.MOUNT_ALLOWANCE.files();
 
     /**
-     * Bytes of commands that wait. Extended attributes and symlink targets make some commands
-     * large.
+     * Maximum size of the queued commands. Extended attributes and symlink targets make some
+     * commands large.
      */
     static final long BYTES_MAX = 8L << 20;
 
     /**
-     * Age at which a command is sent. Long enough to collect a batch, short against the 5 s that
-     * DESIGN promises.
+     * Age at which a command is sent. Long enough to collect a batch, and short compared with the 5
+     * s that DESIGN promises.
      */
     static final long AGE_NS = 200_000_000L;
 
     /**
-     * A command that was answered before the server knows it.
+     * A command that has completed locally but has not been acknowledged by the server.
      *
-     * @param number its place, from 1
+     * @param number its position in the sequence, from 1
      * @param payload for the driver
-     * @param expected the answer that the server has to give
-     * @param touched inodes that the command changed or that its answer depends on
+     * @param expected the outcome that the server must return
+     * @param touched inodes that the command changed or that its outcome depends on
      * @param truncated number of the inode that the command truncates, or null
      * @param bytes approximate size in a message
-     * @param sinceNs time of the answer to the program
+     * @param sinceNs time of the reply to the application
      */
     public record Item<P>(
             long number,
@@ -73,10 +76,10 @@ public final class CommandQueue<P> {
 
     private final ArrayDeque<Item<P>> waiting = new ArrayDeque<>();
 
-    /** For each inode the last unanswered command that touches it. */
+    /** For each inode, the last unacknowledged command that touches it. */
     private final Map<InodeId, Long> lastTouching = new LinkedHashMap<>();
 
-    /** For each inode the last unanswered command that truncates it. */
+    /** For each inode, the last unacknowledged command that truncates it. */
     private final Map<InodeId, Long> lastTruncation = new LinkedHashMap<>();
 
     private @Nullable Batch<P> inFlight;
@@ -105,7 +108,7 @@ public final class CommandQueue<P> {
         return number;
     }
 
-    /** Whether the next command has to wait for room. */
+    /** Returns whether the next command has to wait for space in the queue. */
     public boolean isFull() {
         return waiting.size() >= COMMANDS_MAX || waitingBytes >= BYTES_MAX;
     }
@@ -115,7 +118,7 @@ public final class CommandQueue<P> {
         return lastNumber;
     }
 
-    /** All commands up to this number are answered or lost. */
+    /** Returns the number up to which all commands are acknowledged or lost. */
     public long answered() {
         return answered;
     }
@@ -124,12 +127,12 @@ public final class CommandQueue<P> {
         return answered == lastNumber;
     }
 
-    /** Number of the last unanswered command that touches the inode, or 0. */
+    /** Returns the number of the last unacknowledged command that touches the inode, or 0. */
     public long lastTouching(InodeId inode) {
         return lastTouching.getOrDefault(inode, 0L);
     }
 
-    /** The unanswered commands, in order. */
+    /** Returns the unacknowledged commands, in order. */
     public List<Item<P>> unanswered() {
         List<Item<P>> all = new ArrayList<>(inFlight == null ? List.of() : inFlight.items);
         all.addAll(waiting);
@@ -137,19 +140,25 @@ public final class CommandQueue<P> {
     }
 
     /**
-     * Number of the last unanswered command that truncates the inode, or 0. The server must have
-     * this command before it tells where the bytes of the file are.
+     * Returns the number of the last unacknowledged command that truncates the inode, or 0. The
+     * server must receive this command before it is asked where the file's data is.
      */
     public long lastTruncation(InodeId inode) {
         return lastTruncation.getOrDefault(inode, 0L);
     }
 
-    /** A caller waits for the answers up to this number. */
+    /**
+     * Records that a caller waits for the replies up to this number, so that these commands are
+     * sent without delay.
+     */
     public void want(long number) {
         wanted = Math.max(wanted, Math.min(number, lastNumber));
     }
 
-    /** When {@link #next} has a batch; {@link Long#MAX_VALUE} for never. */
+    /**
+     * Returns the time at which {@link #next} will have a batch, or {@link Long#MAX_VALUE} for
+     * never.
+     */
     public long nextDeadlineNs(long nowNs) {
         Item<P> first = waiting.peekFirst();
         if (first == null || inFlight != null) {
@@ -160,8 +169,8 @@ public final class CommandQueue<P> {
     }
 
     /**
-     * The next batch to send, or null. There is one batch in flight at a time: two could overtake
-     * each other.
+     * Returns the next batch to send, or null. Only one batch is in flight at a time, because two
+     * could overtake each other.
      */
     public @Nullable Batch<P> next(long nowNs) {
         if (nextDeadlineNs(nowNs) > nowNs) {
@@ -185,7 +194,9 @@ public final class CommandQueue<P> {
         return inFlight;
     }
 
-    /** A batch is answered. An answer to a lost batch changes nothing. */
+    /**
+     * Records the server's reply to a batch. A reply to a batch that was already lost is ignored.
+     */
     @SuppressWarnings(
             "ReferenceEquality") // Compared by identity: the queue may hold an equal batch.
     public void onAnswered(Batch<P> batch) {
@@ -209,10 +220,7 @@ public final class CommandQueue<P> {
         }
     }
 
-    /**
-     * The session is lost, and no command will be sent any more. Returns the lost commands in
-     * order.
-     */
+    /** Discards all commands because the session is lost. Returns the lost commands in order. */
     public List<Item<P>> onLost() {
         List<Item<P>> lost = unanswered();
         inFlight = null;
@@ -224,7 +232,7 @@ public final class CommandQueue<P> {
         return lost;
     }
 
-    /** Rules that hold between any two inputs. */
+    /** Checks the invariants that hold between any two inputs. */
     public void invariants() {
         long number = answered;
         long bytes = 0;

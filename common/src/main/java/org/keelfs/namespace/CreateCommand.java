@@ -19,17 +19,19 @@ import org.keelfs.schema.SessionRow;
 import org.keelfs.schema.XattrRow;
 
 /**
- * open(O_CREAT), mkdir, mknod, symlink and O_TMPFILE.
+ * Creates an inode, for open(O_CREAT), mkdir, mknod, symlink and O_TMPFILE.
  *
  * @param parent directory
- * @param name of the new entry; empty when unnamed
+ * @param name name of the new entry; empty when unnamed
  * @param mode whole st_mode
  * @param umask applied unless the parent has a default ACL
- * @param rdev of a device node
- * @param target of a symlink, else empty; not to be changed
- * @param unnamed O_TMPFILE: no entry, link count 0, pinned by the session
- * @param open the answer carries a lease for writing; the command itself does not use this
- * @param inode number of the new inode, from the session's pool; 0: the server draws one
+ * @param rdev device number of a device node
+ * @param target target of a symlink, otherwise empty; must not be modified
+ * @param unnamed true for O_TMPFILE: the inode has no entry and link count 0, and is pinned by the
+ *     session
+ * @param open whether the reply carries a write lease; the command itself does not use this
+ * @param inode number of the new inode, from the session's pool, or 0 to let the server allocate
+ *     one
  */
 public record CreateCommand(
         InodeId parent,
@@ -43,7 +45,8 @@ public record CreateCommand(
         long inode)
         implements NamespaceCommand<InodeRow> {
     /**
-     * st_size of every directory. Programs expect the size of a block, and nothing depends on it.
+     * st_size of every directory. Applications expect the size of a block, and nothing depends on
+     * it.
      */
     public static final long DIRECTORY_BYTES = 4096;
 
@@ -53,7 +56,7 @@ public record CreateCommand(
     /** PATH_MAX of limits.h without its NUL. */
     public static final int TARGET_BYTES_MAX = 4095;
 
-    /** In a private volume, with room for a nonce and a tag. */
+    /** The limit in a private volume, which leaves space for a nonce and a tag. */
     public static final int ENCRYPTED_TARGET_BYTES_MAX = TARGET_BYTES_MAX + 64;
 
     /** An inode with this mode, without a target, and with the device number 0. */
@@ -61,7 +64,7 @@ public record CreateCommand(
         return new CreateCommand(parent, name, mode, 0, 0, InodeRow.NO_TARGET, false, false, 0);
     }
 
-    /** The same command, with this number for the new inode. */
+    /** Returns a copy with this number for the new inode. */
     public CreateCommand withInode(long number) {
         return new CreateCommand(parent, name, mode, umask, rdev, target, unnamed, open, number);
     }
@@ -102,8 +105,7 @@ public record CreateCommand(
     }
 
     /**
-     * The number that the session chose, or the next free one. The number counts as used
-     * afterwards.
+     * Returns the number that the session chose, or else the next free one, and marks it as used.
      */
     private InodeId number(NamespaceTables tables, Origin origin) {
         if (inode == 0) {

@@ -2,7 +2,10 @@ package org.keelfs.namespace;
 
 import java.util.regex.Pattern;
 
-/** The block devices of a volume are the regular files with these names. */
+/**
+ * The naming rules for block devices. The block devices of a volume are the regular files with a
+ * valid name in {@link #DIRECTORY}.
+ */
 public final class DeviceNames {
     /** Name of their directory, in the root of the volume. */
     public static final String DIRECTORY = "block-devices";

@@ -14,15 +14,19 @@ import org.keelfs.schema.SessionRow;
 import org.keelfs.schema.Tables;
 
 /**
- * Chunks of a file whose {@link CreateCommand} is still in the queue of its mount. With them the
- * bytes of a new file need not wait for its name (DESIGN, "Metadata operations").
+ * Manages the chunks of a file whose {@link CreateCommand} is still in the queue of its mount.
+ * These early chunks let a mount write the data of a new file before the server knows the file
+ * (DESIGN, "Metadata operations").
  *
- * <p>The file's number is in the pool of the session, so no other session can use the file. A pin
- * of the session keeps the chunks until the command arrives. If the command never arrives, the end
- * of the session removes the pin and the chunks ({@link Orphans}).
+ * <p>The file's inode number is in the session's pool, so no other session can use the file. A pin
+ * of the session keeps the chunks until the command arrives. If it never arrives, the pin and the
+ * chunks are removed when the session terminates ({@link Orphans}).
  */
 public final class EarlyChunks {
-    /** Positions that a command reads. A file with more of them gets the highest trim bound. */
+    /**
+     * Maximum number of chunk map entries that a command reads. A file with more gets the highest
+     * possible trim bound.
+     */
     private static final int POSITIONS_MAX = 1_024;
 
     private EarlyChunks() {}
@@ -35,7 +39,7 @@ public final class EarlyChunks {
                 && row.pool().contains(inode.value());
     }
 
-    /** Whether this chunk waits for its file. */
+    /** Returns whether this is an early chunk, whose file has not been created yet. */
     public static boolean contains(NamespaceTables tables, ChunkRow chunk) {
         return tables.inode(chunk.inode()) == null
                 && tables.isPinnedByAny(chunk.inode())
@@ -62,7 +66,10 @@ public final class EarlyChunks {
         }
     }
 
-    /** The session will never create this inode. Its number is used up, and its early chunks go. */
+    /**
+     * Records that the session will never create this inode. Its number is used up, and its early
+     * chunks are removed.
+     */
     public static void abandon(NamespaceTables tables, SessionId session, InodeId inode) {
         if (tables.session(session) instanceof SessionRow row
                 && row.pool().contains(inode.value())) {
@@ -74,11 +81,11 @@ public final class EarlyChunks {
     }
 
     /**
-     * Removes the first chunk of a file, which a session has got in advance and has not used. Does
-     * nothing after the chunk's first epoch: only a later epoch can have another writer, or a
+     * Removes the first chunk of a file, which a session allocated in advance and did not use. Does
+     * nothing after the chunk's first epoch, because a later epoch can have another writer, or a
      * reader.
      *
-     * @param wrappedKey names the chunk
+     * @param wrappedKey identifies the chunk
      */
     public static void discard(Tables tables, SessionId session, InodeId inode, byte[] wrappedKey) {
         ChunkId id = inode.isInSnapshot() ? null : tables.chunkAt(inode, 0);

@@ -8,11 +8,12 @@ import org.keelfs.schema.SessionRow;
 import org.keelfs.schema.Tables;
 
 /**
- * Evicted sessions, and the chunks that they could still reach (rule R11).
+ * Records evicted sessions, and determines which chunks they could still access (rule R11). Such a
+ * chunk has to be fenced before it is dropped.
  *
  * <p>The latest {@link #ROWS_MAX} evicted sessions have a row each. For older ones only the highest
- * number is kept: every session up to it that is not open counts as evicted. This may fence a chunk
- * once more than necessary before it is dropped.
+ * session number is kept, and every session up to it that is not open is treated as evicted. As a
+ * result, a chunk may be fenced once more than necessary.
  */
 public final class Evicted {
     /** Rows of evicted sessions. Each has some 100 bytes, and every eviction reads all of them. */
@@ -51,8 +52,9 @@ public final class Evicted {
     }
 
     /**
-     * Whether an evicted session could still reach a chunk. The epochs before a suspension count as
-     * those of an evicted session, also after it has resumed.
+     * Returns whether an evicted session could still access a chunk. The epochs from before a
+     * session was suspended are treated like those of an evicted session, even after it has
+     * resumed.
      */
     public static boolean couldReach(NamespaceTables tables, ChunkRow chunk) {
         if (chunk.isShared()) {

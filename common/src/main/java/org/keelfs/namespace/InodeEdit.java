@@ -7,7 +7,10 @@ import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.MetadataFormat;
 import org.keelfs.schema.NamespaceTables;
 
-/** Changes one inode row; {@link #put} stores it with the next version. Confined to its command. */
+/**
+ * Accumulates changes to one inode row, which {@link #put} then stores with the next version.
+ * Confined to its command.
+ */
 public final class InodeEdit {
     /** FS_IMMUTABLE_FL of FS_IOC_SETFLAGS. */
     public static final int IMMUTABLE = 0x10;
@@ -61,7 +64,7 @@ public final class InodeEdit {
         return this;
     }
 
-    /** Takes the greater size, and adds to the sectors that hold data. */
+    /** Raises the size to at least this value, and adjusts the count of allocated sectors. */
     InodeEdit grow(long size, long allocatedDelta) {
         attributes =
                 attributes.withSize(
@@ -77,15 +80,16 @@ public final class InodeEdit {
     }
 
     /**
-     * Records a change for the sessions that are suspended now (see {@link Suspensions}).
+     * Marks the inode as changed, so that currently suspended sessions can detect a conflict (see
+     * {@link Suspensions}).
      *
-     * @param contents whether the change conflicts with their dirty data and shared locks too
+     * @param contents whether the change also conflicts with their dirty data and shared locks
      */
     InodeEdit stamp(NamespaceTables tables, boolean contents) {
         long epoch = tables.counter(Counter.SUSPENDED_AT);
         if (epoch != 0) {
-            // A leader of the last release maintains only touchedAt, so until the format switch
-            // the two stamps must stay equal.
+            // A leader of the previous release maintains only touchedAt, so the two values must
+            // stay equal until the format switch.
             boolean written = contents || !MetadataFormat.isNewest(tables);
             stamps =
                     new Stamps(
@@ -117,9 +121,9 @@ public final class InodeEdit {
     }
 
     /**
-     * Stores the row with the next version, after a change of names or attributes that leaves the
-     * contents alone. The dirty data of a suspended session can still be written after it, unless
-     * the file is removed, or has got flags or privileges that a write must respect or clear.
+     * Stores the row with the next version, after a change of links or attributes that does not
+     * affect the contents. A suspended session can still write its dirty data afterwards, unless
+     * the file was removed, or has flags or privileges that a write must respect or clear.
      */
     InodeRow putKeepingContents(NamespaceTables tables) {
         boolean barsWrites =
@@ -137,8 +141,9 @@ public final class InodeEdit {
     }
 
     /**
-     * Stores the row with its old version. Use this only for changes that the attributes do not
-     * show: the holder of WRITE knows them and counts versions itself.
+     * Stores the row with its old version. Use this only for changes that are not visible in the
+     * attributes, because the holder of the WRITE lease caches those and increments the version
+     * itself.
      */
     public InodeRow putUnseen(NamespaceTables tables) {
         InodeRow row = build(before.attributes().version());

@@ -5,14 +5,15 @@ import org.keelfs.base.Errno;
 import org.keelfs.model.Caller;
 
 /**
- * A command of a client.
+ * A namespace command together with the context in which a client issued it.
  *
  * @param caller the user
  * @param timeNs the client's wall clock, nanoseconds since 1970
  * @param command the change
- * @param refusal what {@code CommandGate#refusal} has decided at the server; null: the command runs
+ * @param refusal the errno that {@code CommandGate#refusal} chose at the server, or null if the
+ *     command may run
  * @param checksQuota whether the server refuses the command with EDQUOT if it would exceed a quota.
- *     Never true for a command that the mount has already answered.
+ *     Never true for a command that the mount has already reported as complete.
  */
 public record IssuedCommand(
         Caller caller,

@@ -15,7 +15,7 @@ public final class Modes {
     /** W_OK. */
     public static final int WRITE = 2;
 
-    /** X_OK. For a directory: the right to look up names. */
+    /** X_OK. For a directory, this is the search permission. */
     public static final int EXECUTE = 1;
 
     private Modes() {}

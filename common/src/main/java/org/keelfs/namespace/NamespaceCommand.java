@@ -35,7 +35,7 @@ public sealed interface NamespaceCommand<P>
      */
     void forEachTouched(NamespaceTables tables, Consumer<InodeId> action);
 
-    /** Whether other mounts may go on with the attributes that they have cached. */
+    /** Returns whether other mounts may keep using their cached attributes after this command. */
     default boolean isUnseen() {
         return false;
     }

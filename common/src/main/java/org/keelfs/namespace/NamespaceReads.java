@@ -45,8 +45,8 @@ public final class NamespaceReads {
     }
 
     /**
-     * The inode of a name, also of "." and "..". ENOENT without an entry, EACCES without the right
-     * to search.
+     * Looks up a name, including "." and "..". Throws ENOENT if there is no such entry, and EACCES
+     * without search permission.
      */
     public static InodeRow lookup(
             NamespaceTables tables, int volume, InodeId directory, Name name, Caller caller) {
@@ -80,7 +80,7 @@ public final class NamespaceReads {
         return name.equals(SELF);
     }
 
-    /** The entry of this name, or null. Checks the caller's right to search. */
+    /** Returns the entry with this name, or null. Checks the caller's search permission. */
     static @Nullable EntryRow find(
             NamespaceTables tables, InodeRow directory, Name name, Caller caller) {
         Permissions.require(tables, directory, caller, Modes.EXECUTE);

@@ -10,14 +10,17 @@ import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.NamespaceTables;
 import org.keelfs.schema.Tables;
 
-/** Removes inodes at their end. An inode without links lives as long as a session pins it. */
+/**
+ * Deletes inodes that are no longer in use. A file that is unlinked while open must stay usable, so
+ * an inode without links lives for as long as a session pins it.
+ */
 public final class Orphans {
     private Orphans() {}
 
     /**
-     * Removes pins of a session that ended, and the inodes that only these pins kept alive.
+     * Removes pins of a terminated session, and the inodes that only these pins kept alive.
      *
-     * @param limit pins that this call removes
+     * @param limit maximum number of pins that this call removes
      * @return whether more pins may be left
      */
     public static boolean releasePins(Tables tables, SessionId session, int limit) {
@@ -32,15 +35,15 @@ public final class Orphans {
         if (row != null) {
             removeIfUnused(tables, row);
         } else {
-            // The pin kept early chunks, and their file will never come.
+            // The pin kept early chunks, whose file will now never be created.
             Removals.removeChunks(tables, inode, 0);
         }
     }
 
     /**
-     * An inode has lost a name. A mount pins the inode that it has looked up, if that is open. But
-     * another mount may have put another file under the name since, and that file may be open too.
-     * So it is pinned here, and the mount unpins it.
+     * Handles an inode that has lost a link. A mount pins the inode that it looked up, if that is
+     * open. But another mount may since have put another file under the name, and that file may be
+     * open too. Such a file is therefore pinned here, and the mount unpins it.
      *
      * @return whether the inode was removed
      */

@@ -8,17 +8,23 @@ import org.keelfs.schema.NamespaceTables;
 import org.keelfs.schema.PackRow;
 import org.keelfs.schema.PackedChunkRow;
 
-/** Counts the references of packs and packed chunks. */
+/**
+ * Maintains the reference counts of packs, which hold a chunk's contents as erasure-coded
+ * fragments, and of the chunks that are stored in them.
+ */
 public final class Packs {
     private Packs() {}
 
-    /** The pack that has or lies below the chunk at this position, or 0. */
+    /**
+     * Returns the pack that stores, or is overlaid by, the chunk at this position, or 0 if there is
+     * none.
+     */
     public static long at(NamespaceTables tables, InodeId inode, long index) {
         ChunkId id = tables.chunkAt(inode, index);
         return id == null ? 0 : of(tables, id);
     }
 
-    /** The pack that has or lies below this chunk, or 0. */
+    /** Returns the pack that stores, or is overlaid by, this chunk, or 0 if there is none. */
     public static long of(NamespaceTables tables, ChunkId id) {
         if (tables.chunk(id) instanceof ChunkRow row) {
             return row.pack();
@@ -45,7 +51,7 @@ public final class Packs {
         tables.packs().putPack(pack.withReferences(pack.references() + 1));
     }
 
-    /** Drops one reference. The last one makes the fragments garbage. */
+    /** Drops one reference. Dropping the last one queues the fragments for garbage collection. */
     static void release(NamespaceTables tables, long id) {
         PackRow pack = packOrThrow(tables, id);
         if (pack.references() > 1) {
@@ -70,7 +76,8 @@ public final class Packs {
      */
     public static void replace(
             NamespaceTables tables, ChunkRow chunk, long pack, InodeId inode, long index) {
-        // The new pack first: it may be the one below the chunk.
+        // Add the reference to the new pack first, because it may be the pack that the chunk
+        // overlays.
         add(tables, new PackedChunkRow(chunk.id(), pack, chunk.references(), inode, index));
         Chunks.remove(tables, chunk);
     }

@@ -12,7 +12,7 @@ import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.NamespaceTables;
 
 /**
- * Checks rights by mode bits, groups, access control lists, capabilities and inode flags, like
+ * Checks permissions by mode bits, groups, access control lists, capabilities and inode flags, like
  * fs/namei.c.
  */
 public final class Permissions {
@@ -50,10 +50,11 @@ public final class Permissions {
     }
 
     /**
-     * The same for a mount, which has no tables.
+     * Returns whether mode bits, access control list or capabilities allow the whole mask. This
+     * variant is for a mount, which has no tables.
      *
-     * @param list gives the value of the access control list, or null. Called only if the list
-     *     decides
+     * @param list supplies the encoded access control list, or null. Called only if the result
+     *     depends on it
      */
     public static boolean allows(
             Attributes inode, Supplier<byte @Nullable []> list, Caller caller, int mask) {

@@ -6,8 +6,8 @@ import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.NamespaceTables;
 
 /**
- * An open file pins its inode: the inode stays alive without links. The last close releases the
- * pin.
+ * Pins the inode of an open file, so that it survives the loss of its last link. The last close
+ * releases the pin.
  *
  * @param inode the open file
  * @param pinned false at the last close
@@ -25,7 +25,10 @@ public record PinCommand(InodeId inode, boolean pinned) implements NamespaceComm
         return tables.isPinned(inode, origin.session());
     }
 
-    /** The outcome shows the inode if it still exists: the mount then has to write it back. */
+    /**
+     * The outcome includes the inode if it still exists, because the mount then has to write it
+     * back.
+     */
     @Override
     public CommandOutcome apply(Boolean needed, NamespaceTables tables, Origin origin) {
         if (needed && pinned) {
@@ -40,7 +43,8 @@ public record PinCommand(InodeId inode, boolean pinned) implements NamespaceComm
     }
 
     /**
-     * No inode: other mounts do not see pins, and an orphan's last pin belongs to its last user.
+     * Reports no inode, because other mounts do not see pins, and an orphan's last pin belongs to
+     * its last user.
      */
     @Override
     public void forEachTouched(NamespaceTables tables, Consumer<InodeId> action) {}

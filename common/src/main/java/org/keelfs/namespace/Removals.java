@@ -11,9 +11,9 @@ import org.keelfs.schema.Tables;
 import org.keelfs.schema.XattrRow;
 
 /**
- * Removes chunk maps and extended attributes of any size by commands of limited size. A command
- * removes a few rows itself. For more rows it writes one row that marks them as absent, and later
- * steps remove them.
+ * Removes chunk maps and extended attributes of any size, while keeping the work of each command
+ * bounded. A command deletes a few rows itself. If there are more, it writes a single row that
+ * marks them as absent, and later steps delete them.
  */
 public final class Removals {
     /**
@@ -44,8 +44,8 @@ public final class Removals {
     }
 
     /**
-     * Removes extended attributes and chunks of an inode that is about to go, about {@code limit}
-     * at most. Returns the rows that were read; 0: none is left.
+     * Removes up to about {@code limit} extended attributes and chunks of an inode that is about to
+     * be deleted. Returns the number of rows that were read, or 0 if none is left.
      */
     public static int empty(Tables tables, InodeRow going, int limit) {
         InodeId inode = going.id();
@@ -80,10 +80,10 @@ public final class Removals {
     }
 
     /**
-     * Continues the removals of inodes above this one.
+     * Continues the pending removals of inodes with numbers above this one.
      *
-     * @param rowsMax rows that this step reads, at least 1
-     * @return the last inode whose removal has ended; the next step continues behind it
+     * @param rowsMax maximum number of rows that this step reads, at least 1
+     * @return the last inode whose removal is complete; the next step continues after it
      */
     public static InodeId step(Tables tables, InodeId after, int rowsMax) {
         InodeId ended = after;
@@ -103,7 +103,10 @@ public final class Removals {
         return ended;
     }
 
-    /** Reads this many rows. Fewer rows mean that nothing is left. */
+    /**
+     * Processes up to {@code limit} rows, and returns how many it read. A smaller number means that
+     * nothing is left.
+     */
     private static int remove(Tables tables, RemovalRow row, int limit) {
         InodeId inode = row.inode();
         int xattrs = tables.inode(inode) == null ? removeXattrs(tables, inode, limit) : 0;

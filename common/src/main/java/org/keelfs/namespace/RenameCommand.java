@@ -21,8 +21,8 @@ import org.keelfs.schema.NamespaceTables;
  * @param newParent directory of the new name
  * @param newName the new name; an existing entry is replaced
  * @param flags RENAME_NOREPLACE 1, RENAME_EXCHANGE 2, RENAME_WHITEOUT 4
- * @param lookedUp the inode that the mount has found under the new name; newParent if the name was
- *     free. Any other regular file that loses its last name is pinned for the session. Null:
+ * @param lookedUp the inode that the mount found under the new name, or newParent if the name was
+ *     free. Any other regular file that loses its last link is pinned for the session. If null,
  *     nothing is pinned
  */
 public record RenameCommand(
@@ -45,7 +45,9 @@ public record RenameCommand(
      */
     public static final int WHITEOUT = 4;
 
-    /** Levels that the search for a loop climbs: twice as many as PATH_MAX allows. */
+    /**
+     * Maximum number of ancestors that the loop check visits: twice the depth that PATH_MAX allows.
+     */
     private static final int DEPTH_MAX = 4_096;
 
     /** A command that pins nothing. */

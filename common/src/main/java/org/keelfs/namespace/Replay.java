@@ -7,16 +7,16 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.model.InodeId;
 
 /**
- * Decides which commands of a mount's queue still run after a suspension. The first failure drops
- * the rest, as later commands may depend on it (decision 0125). Write-backs and pins are judged by
- * their file alone. The server applies this rule within a batch, and the mount across batches. Not
- * thread-safe.
+ * Decides which of a mount's queued commands still run when its session resumes after a suspension.
+ * The first failure drops the rest, because later commands may depend on it (decision 0125).
+ * Write-backs and pins are exceptions, which depend only on their own file. The server applies this
+ * rule within a batch, and the mount across batches. Not thread-safe.
  */
 public final class Replay {
     private final Set<InodeId> withoutContents = new LinkedHashSet<>();
     private boolean stopped;
 
-    /** The rule behind these failed commands. */
+    /** Returns the state that results from these failed commands. */
     public static Replay after(List<IssuedCommand> failed) {
         var replay = new Replay();
         failed.forEach(issued -> replay.onFailed(issued.command()));
@@ -32,7 +32,7 @@ public final class Replay {
         };
     }
 
-    /** A command has failed, or was not admitted. */
+    /** Records that a command has failed, or was not admitted. */
     public void onFailed(NamespaceCommand<?> command) {
         stopped |=
                 !(command instanceof WriteBackCommand
@@ -54,8 +54,8 @@ public final class Replay {
     }
 
     /**
-     * Whether a program misses something without this command. Pins and the times of a write-back
-     * do not count.
+     * Returns whether an application would lose a change if this command were dropped. Pins and the
+     * times in a write-back are not considered changes.
      */
     public static boolean isChange(NamespaceCommand<?> command) {
         return command instanceof WriteBackCommand writeBack
@@ -64,7 +64,8 @@ public final class Replay {
     }
 
     /**
-     * The inode that a command creates or truncates, or null. Its later bytes need this command.
+     * Returns the inode that a command creates or truncates, or null. Data written to it later
+     * depends on this command.
      */
     public static @Nullable InodeId beginsContents(NamespaceCommand<?> command) {
         return switch (command) {

@@ -29,12 +29,13 @@ import org.keelfs.schema.Usage;
 import org.keelfs.schema.VolumeRow;
 
 /**
- * One repair of the tables after a check found a mistake in them. The repair changes nothing unless
- * the row is as the check found it. The version of an inode changes with each of its names, so a
- * count of names is good as long as the version is the same.
+ * A correction of one inconsistency that a check found in the metadata tables. The tables can
+ * change between the check and the repair, so a repair does nothing unless the row is still as the
+ * check found it. An inode's version changes whenever it gains or loses a link, so a count of its
+ * links stays valid as long as the version is the same.
  */
 public sealed interface RowRepair {
-    /** Directory in the root of a volume that gets the files without a name. */
+    /** The directory in the root of a volume that receives files without a directory entry. */
     Name LOST_AND_FOUND = Name.of("lost+found");
 
     /** Returns false, and changes nothing, when the rows have changed since the check. */
@@ -85,10 +86,10 @@ public sealed interface RowRepair {
     }
 
     /**
-     * Gives an inode without a name the name lost+found/NUMBER. An empty file is removed instead,
-     * and so is an inode whose last name was deleted.
+     * Links an inode that has no directory entry as lost+found/NUMBER. An empty file is removed
+     * instead, and so is an inode whose last link was deleted.
      *
-     * @param version of the inode that was checked
+     * @param version version of the inode that was checked
      * @param timeNs nanoseconds since 1970
      */
     record Adopt(InodeId inode, long version, long timeNs) implements RowRepair {
@@ -121,7 +122,7 @@ public sealed interface RowRepair {
             if (empty || ofNoVolume || row.attributes().linkCount() == 0) {
                 InodeEdit edit = InodeEdit.of(row);
                 edit.attributes = edit.attributes.withLinkCount(0);
-                // A file that a program has open goes with its last pin.
+                // A file that an application has open is removed with its last pin.
                 var _ = Orphans.removeIfUnused(tables, edit.put(tables));
                 return true;
             }
@@ -146,7 +147,10 @@ public sealed interface RowRepair {
             return true;
         }
 
-        /** The directory lost+found, made if it is missing. Null when the name is a file's. */
+        /**
+         * Returns the directory lost+found, creating it if it is missing. Returns null if a file
+         * has that name.
+         */
         private @Nullable InodeRow holder(Tables tables, InodeRow row) {
             VolumeRow volume = tables.volume(row.volume());
             InodeRow root = volume == null ? null : tables.inode(volume.root());
@@ -208,8 +212,9 @@ public sealed interface RowRepair {
      * Sets the number of copies that still need a chunk. If the number is too high, the chunk
      * cannot leave its nodes. If it is too low, the chunk leaves too early.
      *
-     * @param references of the chunk that was checked: each copy that begins or ends changes them
-     * @param found the number that was checked
+     * @param references the chunk's reference count at the time of the check, which changes
+     *     whenever a copy begins or ends
+     * @param found the number of copies at the time of the check
      * @param count the number of copies that are not OPEN
      */
     record CopyCount(ChunkId chunk, int references, int found, int count) implements RowRepair {
@@ -247,7 +252,7 @@ public sealed interface RowRepair {
         }
     }
 
-    /** As {@link References}, for a packed chunk. */
+    /** Sets the number of references of a packed chunk, like {@link References}. */
     record PackedReferences(ChunkId chunk, int found, int count) implements RowRepair {
         @Override
         public boolean apply(Tables tables) {
@@ -260,7 +265,10 @@ public sealed interface RowRepair {
         }
     }
 
-    /** As {@link References}, for a pack. */
+    /**
+     * Sets the number of references of a pack (a chunk's erasure-coded contents), like {@link
+     * References}.
+     */
     record PackReferences(long pack, int found, int count) implements RowRepair {
         @Override
         public boolean apply(Tables tables) {
@@ -296,7 +304,7 @@ public sealed interface RowRepair {
         }
     }
 
-    /** Adds or deletes an entry of the index by node set, as the row is now. */
+    /** Adds or deletes an entry of the node set index, so that it matches the current row. */
     record NodeSetIndex(NodeSetEntry entry) implements RowRepair {
         @Override
         public boolean apply(Tables tables) {
@@ -314,7 +322,7 @@ public sealed interface RowRepair {
         }
     }
 
-    /** Lets the healer give all chunks of a volume its number of replicas. */
+    /** Makes the healer bring all chunks of a volume to the volume's number of replicas. */
     record Resize(int volume) implements RowRepair {
         @Override
         public boolean apply(Tables tables) {
@@ -328,8 +336,8 @@ public sealed interface RowRepair {
     }
 
     /**
-     * Makes the position of a lost chunk a hole, in the live file and in all snapshots. Refused
-     * over a pack, which may be intact.
+     * Replaces a lost chunk with a hole, in the live file and in all snapshots. Refused if the
+     * chunk overlays a pack, which may be intact.
      */
     record Hole(int volume, ChunkPosition at, ChunkId chunk) implements RowRepair {
         private static final int COUNTED_MAX = 1_024;
@@ -359,8 +367,8 @@ public sealed interface RowRepair {
         }
 
         /**
-         * The sectors of the lost chunk are not known. tar(1) would skip the data of a file with
-         * too few.
+         * Returns an upper bound for the file's allocated sectors, because those of the lost chunk
+         * are unknown. tar(1) would skip the data of a file that reports too few.
          */
         private static long sectorsMax(Tables tables, InodeRow file) {
             long positions = tables.chunkMapFrom(file.id(), 0, COUNTED_MAX).size();

@@ -22,19 +22,19 @@ import org.keelfs.schema.XattrRow;
  * unchanged. The rules are those of notify_change and setattr_prepare in fs/attr.c. For setuid bits
  * they are those that FUSE documents for HANDLE_KILLPRIV_V2.
  *
- * @param inode what changes
+ * @param inode the inode to change
  * @param mode permission bits (low 12)
  * @param uid new owner
  * @param gid new group
  * @param size bytes; truncation or extension
  * @param atimeNs nanoseconds since 1970
  * @param mtimeNs nanoseconds since 1970
- * @param flags of FS_IOC_SETFLAGS, all of them
+ * @param flags the complete flags of FS_IOC_SETFLAGS
  * @param atimeNow atime becomes the command's time
  * @param mtimeNow mtime becomes the command's time
- * @param byOpenHandle ftruncate: open(2) already checked the right to write
+ * @param byOpenHandle true for ftruncate, where open(2) has already checked the write permission
  * @param killSuidgid clear setuid and setgid, as FATTR_KILL_SUIDGID asks
- * @param ctimeNs the ctime of a holder of WRITE; 0: the command's time
+ * @param ctimeNs the ctime chosen by the holder of the WRITE lease, or 0 for the command's time
  */
 public record SetAttributesCommand(
         InodeId inode,
@@ -57,7 +57,7 @@ public record SetAttributesCommand(
 
     private static final String PROTECTED = "the inode is append-only or immutable";
 
-    /** Takes setuid, setgid and the capabilities from a program. */
+    /** Returns a command that clears a file's setuid bit, setgid bit and capabilities. */
     public static SetAttributesCommand killPrivileges(InodeId inode) {
         return new SetAttributesCommand(
                 inode, null, null, null, null, null, null, null, false, false, true, true, 0);
@@ -204,8 +204,8 @@ public record SetAttributesCommand(
     }
 
     /**
-     * Removes the chunks behind the new end. Old bytes in the last chunk stay, below the trim
-     * bound.
+     * Removes the chunks beyond the new end. Stale bytes in the last chunk remain, and the trim
+     * bound records how far they may reach.
      */
     private void resize(
             NamespaceTables tables, InodeEdit edit, InodeRow row, long newSize, long nowNs) {

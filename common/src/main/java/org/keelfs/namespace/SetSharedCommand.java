@@ -10,11 +10,11 @@ import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.NamespaceTables;
 
 /**
- * Makes a file a shared block device, or an ordinary file again. Before the latter, the sender ends
- * all SHARED epochs of the file, and keeps its lease (DESIGN, "Block devices").
+ * Turns a file into a shared block device, or back into an ordinary file. Before turning it back,
+ * the sender closes all SHARED epochs of the file, and keeps its lease (DESIGN, "Block devices").
  *
- * @param allocatedSectors of the file, as the sender has counted them. The hosts of a shared device
- *     do not report theirs
+ * @param allocatedSectors the file's allocated sectors as counted by the sender, because the hosts
+ *     of a shared device do not report theirs
  */
 public record SetSharedCommand(InodeId inode, boolean shared, long allocatedSectors)
         implements NamespaceCommand<InodeRow> {
@@ -36,7 +36,7 @@ public record SetSharedCommand(InodeId inode, boolean shared, long allocatedSect
     public CommandOutcome apply(InodeRow row, NamespaceTables tables, Origin origin) {
         InodeEdit edit = InodeEdit.of(row).contentChanged(origin.timeNs());
         int others = row.attributes().flags() & ~Attributes.SHARED_DEVICE;
-        // tar(1) takes a file without blocks for one hole.
+        // tar(1) would treat a file without blocks as a single hole.
         long sectors = shared ? Math.max(1, allocatedSectors) : allocatedSectors;
         edit.attributes =
                 edit.attributes

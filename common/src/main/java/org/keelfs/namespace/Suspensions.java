@@ -11,16 +11,20 @@ import org.keelfs.schema.SessionRow;
 import org.keelfs.schema.Tables;
 
 /**
- * The rows of suspended sessions (docs/design/suspension.md). While a session is suspended, other
- * sessions stamp the inodes that they change or lock with the epoch of the newest suspension, so
- * that the returning session can detect conflicts. Every change and lock sets {@link
+ * Maintains the rows of suspended sessions (docs/design/suspension.md). An unreachable session is
+ * suspended so that others can break its leases and locks, and it may resume later. In the
+ * meantime, other sessions mark the inodes that they change or lock with the epoch of the newest
+ * suspension, so that the returning session can detect conflicts. Every change and lock sets {@link
  * InodeRow#touchedAt}. A writer's layout, a new size, the removal and an exclusive lock also set
  * {@link InodeRow#writtenAt}.
  */
 public final class Suspensions {
     private Suspensions() {}
 
-    /** The client of this session can resume. Returns whether the session is open. */
+    /**
+     * Records that the client of this session is able to resume. Returns whether the session is
+     * open.
+     */
     public static boolean allow(Tables tables, SessionId session) {
         SessionRow row = open(tables, session);
         if (row != null && !row.suspension().allowed()) {
@@ -49,8 +53,8 @@ public final class Suspensions {
     /**
      * Resumes a session. Returns whether it is open.
      *
-     * @param late files that others have seen without the session's bytes. They get a new version
-     *     and ctime, which caches and backup tools go by
+     * @param late files that other sessions have seen without this session's data. They get a new
+     *     version and ctime, because caches and backup tools rely on those
      * @param nowNs nanoseconds since 1970
      */
     public static boolean resume(Tables tables, SessionId session, List<InodeId> late, long nowNs) {
@@ -71,7 +75,10 @@ public final class Suspensions {
         return true;
     }
 
-    /** This row was replaced or deleted. The stamps end with the last suspension. */
+    /**
+     * Called after a session's row was replaced or deleted. Stops the marking of inodes once no
+     * session is suspended.
+     */
     public static void onEnded(Tables tables, SessionRow before) {
         if (before.isSuspended() && tables.sessions().stream().noneMatch(SessionRow::isSuspended)) {
             tables.putCounter(Counter.SUSPENDED_AT, 0);
@@ -79,7 +86,8 @@ public final class Suspensions {
     }
 
     /**
-     * Stamps an inode without a new version. Returns its present row.
+     * Marks an inode with the suspension epoch, without changing its version. Returns its current
+     * row.
      *
      * @param contents whether to set {@link InodeRow#writtenAt} too
      */

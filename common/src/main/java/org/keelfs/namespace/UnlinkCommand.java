@@ -15,9 +15,9 @@ import org.keelfs.schema.NamespaceTables;
  *
  * @param parent directory
  * @param name of the entry to remove
- * @param directory rmdir
- * @param lookedUp the inode that the mount has found under the name. Any other regular file that
- *     loses its last name is pinned for the session. Null: nothing is pinned
+ * @param directory true for rmdir
+ * @param lookedUp the inode that the mount found under the name. Any other regular file that loses
+ *     its last link is pinned for the session. If null, nothing is pinned
  */
 public record UnlinkCommand(
         InodeId parent, Name name, boolean directory, @Nullable InodeId lookedUp)

@@ -10,15 +10,18 @@ import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.NamespaceTables;
 
 /**
- * Changes that a holder of WRITE made to a file. Here a size only grows. open(2) checked the user's
- * right to write.
+ * Reports the changes of size, times and allocation that the holder of a WRITE lease made to a
+ * file. This command can only increase the size. open(2) has already checked the user's write
+ * permission.
  *
  * @param inode the file; for other types only the atime can be written back
  * @param size bytes; a larger file keeps its size
- * @param mtimeNs 0 leaves it unchanged; otherwise the ctime is at least the same
- * @param atimeNs 0 leaves it unchanged
- * @param allocatedDelta 4 KiB sectors
- * @param killSuidgid a write by an unprivileged user clears setuid, setgid and capabilities
+ * @param mtimeNs the new mtime, or 0 to leave it unchanged; the ctime is raised to at least this
+ *     value
+ * @param atimeNs the new atime, or 0 to leave it unchanged
+ * @param allocatedDelta change of the allocation, in 4 KiB sectors
+ * @param killSuidgid whether to clear setuid, setgid and capabilities, as a write by an
+ *     unprivileged user does
  * @param fallocatedSize bytes; end of a fallocate without KEEP_SIZE, 0 for none
  */
 public record WriteBackCommand(

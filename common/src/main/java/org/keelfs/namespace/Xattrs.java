@@ -15,34 +15,37 @@ import org.keelfs.schema.NamespaceTables;
 import org.keelfs.schema.VolumeRow;
 import org.keelfs.schema.XattrRow;
 
-/** Names, limits and rights of extended attributes, as in xattr(7) and fs/xattr.c. */
+/** Names, limits and permission checks of extended attributes, as in xattr(7) and fs/xattr.c. */
 public final class Xattrs {
     /** XATTR_SIZE_MAX of limits.h. */
     public static final int VALUE_BYTES_MAX = 64 * 1024;
 
-    /** In a private volume, with room for a nonce and a tag. */
+    /** The limit in a private volume, which leaves space for a nonce and a tag. */
     public static final int ENCRYPTED_VALUE_BYTES_MAX = VALUE_BYTES_MAX + 64;
 
     /** XATTR_NAME_MAX of limits.h. */
     public static final int NAME_BYTES_MAX = 255;
 
-    /** Names and values of one inode. They fit into one reply of at most 1 MiB beside others. */
+    /**
+     * Maximum total size of the names and values of one inode, so that they fit into a reply of at
+     * most 1 MiB together with other data.
+     */
     public static final int TOTAL_BYTES_MAX = 256 * 1024;
 
     /**
-     * The rules of {@code keelfs pack}, at the root directory. A rule can choose a weak code for
-     * the files of others. So the right to write the directory is not enough: a change needs
-     * CAP_SYS_ADMIN, or the owner of a private volume.
+     * The attribute of the root directory that holds the rules of {@code keelfs pack}. A rule can
+     * choose a weak erasure code for other users' files, so write permission on the directory is
+     * not enough: a change needs CAP_SYS_ADMIN, or the owner of a private volume.
      */
     public static final Name PACK_RULES = Name.of("security.keelfs.pack");
 
     /**
-     * The snapshot that {@code keelfs import} has copied into a directory. No listing shows it, so
-     * no copy takes it along.
+     * The attribute that records which snapshot {@code keelfs import} has copied into a directory.
+     * It is hidden from listings, so that copies do not carry it along.
      */
     public static final Name IMPORT_STATE = Name.of("user.keelfs.import");
 
-    /** The capabilities that a program gets at its start. */
+    /** The attribute with the capabilities that an executable gets when it is run. */
     public static final Name CAPABILITY = Name.of("security.capability");
 
     private enum Namespace {
@@ -71,7 +74,7 @@ public final class Xattrs {
 
     private Xattrs() {}
 
-    /** Whether reading this attribute needs the right to read the file. */
+    /** Returns whether reading this attribute requires read permission on the file. */
     public static boolean isOfUsers(Name name) {
         return Namespace.USER.holds(name);
     }

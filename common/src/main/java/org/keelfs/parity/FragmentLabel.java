@@ -14,8 +14,9 @@ import org.keelfs.wire.proto.PackProto.FragmentLabelValue;
 import org.keelfs.wire.proto.PackProto.PackValue;
 
 /**
- * The first sector of each fragment: the row of its pack without places and references. So fsck
- * finds packs that a restored database lacks.
+ * Encodes the label in the first sector of each fragment of an erasure-coded chunk (pack). The
+ * label is the pack's row without its placement and reference count, so that fsck can find packs
+ * that a restored database lacks.
  *
  * <pre>
  * offset size
@@ -50,7 +51,9 @@ public final class FragmentLabel {
         return row.build();
     }
 
-    /** The name of a pack. Its places and references do not count. */
+    /**
+     * Returns the name of a pack, which does not depend on its placement or its reference count.
+     */
     public static PackName nameOf(PackRow pack) {
         return nameOf(withoutPlaces(pack));
     }

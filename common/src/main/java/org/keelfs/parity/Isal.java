@@ -58,7 +58,7 @@ final class Isal {
                                 JAVA_INT, JAVA_INT, JAVA_INT, ADDRESS, ADDRESS, ADDRESS));
     }
 
-    /** EIO if the library is not installed. */
+    /** Returns the bindings, or throws EIO if the library is not installed. */
     static Isal get() {
         Isal known = loaded;
         if (known == null) {

@@ -12,20 +12,21 @@ import org.keelfs.model.ErasureCode;
 import org.keelfs.model.Payload;
 
 /**
- * Computes rows of fragments from other fragments. The code covers whole stored sectors ({@link
- * Payload}), so it needs no key. Each result then gets a checksum of its own. Thread-safe.
+ * Erasure coding and reconstruction: computes rows of fragments from other fragments. The code
+ * covers whole stored, encrypted sectors ({@link Payload}), so it needs no key. Each computed
+ * sector then gets its own checksum. Thread-safe.
  */
 public final class Parity {
 
     private Parity() {}
 
-    /** Throws EIO with one line unless ISA-L is installed. */
+    /** Throws EIO with a one-line message unless ISA-L is installed. */
     public static void requireLibrary() {
         var _ = Isal.get();
     }
 
     /**
-     * Fills the m parity fragments behind the k data fragments. The buffers are as in {@link
+     * Fills the m parity fragments that follow the k data fragments. The buffers are as in {@link
      * #recover}.
      */
     public static void encode(ErasureCode code, List<ByteBuffer> fragments) {

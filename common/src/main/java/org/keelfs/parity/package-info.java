@@ -1,6 +1,6 @@
 /**
- * The arithmetic and the labels of fragments. Clients and storage nodes share them, and they need
- * no key.
+ * Computes the fragments of erasure-coded chunks (packs), and their labels. Clients and storage
+ * nodes share this code, which needs no encryption key.
  */
 @NullMarked
 package org.keelfs.parity;

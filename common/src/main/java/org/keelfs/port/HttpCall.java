@@ -12,8 +12,9 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * One request of HTTP/1.1 and its answer. A connection carries one of them. The JDK's HTTP server
- * is not used: it has no way to close idle connections for a new caller. Used by one thread.
+ * One HTTP/1.1 request and its response. A connection carries a single request. The JDK's HTTP
+ * server is not used, because it cannot close idle connections in favour of a new client. Used by
+ * one thread.
  */
 public final class HttpCall {
     /** Request line and headers. A browser sends the cookies of all ports of a host. */
@@ -97,24 +98,27 @@ public final class HttpCall {
         return body;
     }
 
-    /** Adds a header to the answer. */
+    /** Adds a header to the response. */
     public void addHeader(String name, String value) {
         answerHeaders.append(name).append(": ").append(value).append("\r\n");
     }
 
-    /** Sends the whole answer. */
+    /** Sends the whole response. */
     public void answer(int status, String type, byte[] content) throws IOException {
         addHeader("Content-Length", Integer.toString(content.length));
         begin(status, type).write(content);
         out.flush();
     }
 
-    /** Sends a text as the whole answer. */
+    /** Sends a text as the whole response. */
     public void answer(int status, String type, String text) throws IOException {
         answer(status, type, text.getBytes(StandardCharsets.UTF_8));
     }
 
-    /** Begins an answer that ends with the connection. The caller flushes the stream. */
+    /**
+     * Begins a response whose body lasts until the connection closes. The caller flushes the
+     * stream.
+     */
     public OutputStream begin(int status, String type) throws IOException {
         addHeader("Content-Type", type);
         addHeader("Connection", "close");

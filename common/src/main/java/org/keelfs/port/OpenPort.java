@@ -18,17 +18,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A port that anybody may call, with one thread for each connection. It limits the number of
- * connections and the time of each. Idle connections keep no caller out ({@link
- * UnauthenticatedPeers}). Thread-safe.
+ * A TCP port that unauthenticated clients may connect to, with one thread for each connection. To
+ * resist denial of service, it limits the number of connections and the duration of each. Idle
+ * connections cannot lock other clients out ({@link UnauthenticatedPeers}). Thread-safe.
  */
 public final class OpenPort implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(OpenPort.class);
 
-    /** Connections of unknown callers. Each may take 100 kB for TLS, and one message. */
+    /**
+     * Maximum number of unauthenticated connections. Each may take 100 kB for TLS, and one message.
+     */
     private static final int STRANGERS_MAX = 64;
 
-    /** Connections that {@link Visit#keep} has taken out of these. */
+    /** Maximum number of connections that {@link Visit#keep} has exempted from the other limits. */
     private static final int KEPT_MAX = 100;
 
     /** Time for a whole connection, also over a slow link. */
@@ -46,10 +48,10 @@ public final class OpenPort implements AutoCloseable {
     private final Executor threads;
     private final Conversation conversation;
 
-    /** What happens on a connection. The port closes the connection afterwards. */
+    /** Serves a connection. The port closes the connection afterwards. */
     @FunctionalInterface
     public interface Conversation {
-        /** May wait. */
+        /** Serves one connection, and may block. */
         void hold(Visit visit) throws IOException;
     }
 
@@ -68,7 +70,8 @@ public final class OpenPort implements AutoCloseable {
         }
 
         /**
-         * Frees this connection from the time limit, and from making room for others. Call it once.
+         * Exempts this connection from the time limit, and from being closed in favour of others.
+         * Call it once.
          *
          * @return false when too many connections are kept already
          */
@@ -168,7 +171,7 @@ public final class OpenPort implements AutoCloseable {
         }
     }
 
-    /** Ends all connections. The port is free when this returns. */
+    /** Closes all connections. The port is free when this returns. */
     @Override
     public void close() {
         try {

@@ -1,4 +1,4 @@
-/** Ports for callers without a certificate: hosts that join, browsers, Prometheus. */
+/** Listening ports for clients without a certificate: joining hosts, browsers and Prometheus. */
 @NullMarked
 package org.keelfs.port;
 

@@ -14,8 +14,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Waits for what a host may lack just after its boot: the right time, and its address. Neither is a
- * reason to end a process.
+ * Waits for two things that a host may lack just after booting: the correct time, and its network
+ * address. Neither is a reason for a process to exit.
  */
 public final class BootWaits {
     private static final Logger LOG = LoggerFactory.getLogger(BootWaits.class);
@@ -24,8 +24,8 @@ public final class BootWaits {
     private BootWaits() {}
 
     /**
-     * Returns when a server can start. While it waits, systemd is told that the server runs:
-     * otherwise the boot would wait too, and with it the logins.
+     * Returns when a server can start. While waiting, it tells systemd that the server is running,
+     * because otherwise the boot, and with it the logins, would wait too.
      */
     public static void awaitForServer(Path cert, String host) {
         Runnable meanwhile =
@@ -37,7 +37,7 @@ public final class BootWaits {
         await(() -> isOwnAddress(host) ? null : "this host has no address " + host, meanwhile);
     }
 
-    /** Returns when the clock has reached the first moment of the certificate. */
+    /** Returns when the clock has reached the start of the certificate's validity. */
     public static void awaitClock(Path cert) {
         awaitClock(cert, () -> {});
     }
@@ -46,7 +46,10 @@ public final class BootWaits {
         await(() -> clockProblem(cert), meanwhile);
     }
 
-    /** Says that the clock has not reached the start of this certificate, or returns null. */
+    /**
+     * Returns a message if the clock has not reached the start of this certificate's validity, and
+     * otherwise null.
+     */
     public static @Nullable String clockProblem(Path cert) {
         try {
             Instant from = TlsIdentity.readCertificate(cert).getNotBefore().toInstant();

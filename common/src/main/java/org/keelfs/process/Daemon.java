@@ -19,7 +19,7 @@ public interface Daemon {
      *
      * @param config configuration file of this process
      * @return exit code of the process; 0 after an orderly stop
-     * @throws Exception with a message of one line for the person who started the process
+     * @throws Exception with a one-line message for the user who started the process
      */
     int run(Path config) throws Exception;
 }

@@ -26,8 +26,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The Unix daemon's duties of every long-running process of Keelfs. The process's files are
- * private. SIGHUP makes it open a new log file and read a new certificate.
+ * The Unix daemon behaviour that all long-running Keelfs processes share. The process's files are
+ * private, SIGHUP makes it reopen its log file and reload its certificate, and it reports its state
+ * to systemd.
  */
 public final class DaemonProcess {
     private static final Logger LOG = LoggerFactory.getLogger(DaemonProcess.class);
@@ -110,14 +111,15 @@ public final class DaemonProcess {
         }
     }
 
-    /** From now on, SIGTERM and SIGINT run {@code action}. They no longer end this process. */
+    /** From now on, SIGTERM and SIGINT run {@code action} instead of terminating this process. */
     public static void onStop(Runnable action) {
         handle("TERM", action);
         handle("INT", action);
     }
 
     /**
-     * The present name of the file, before a rotation renames it. Null for a terminal or a pipe.
+     * Returns the current path of the file that a descriptor refers to, before log rotation renames
+     * it. Returns null for a terminal or a pipe.
      */
     private static @Nullable Path fileBehind(int descriptor) {
         try {
@@ -232,8 +234,8 @@ public final class DaemonProcess {
     }
 
     /**
-     * By reflection: every JDK has the class (module jdk.unsupported), but the compiler always
-     * warns of its package.
+     * Installs a signal handler by reflection. Every JDK has the class (module jdk.unsupported),
+     * but the compiler always warns about its package.
      */
     private static void handle(String name, Runnable onSignal) {
         try {

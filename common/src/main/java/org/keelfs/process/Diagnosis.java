@@ -15,7 +15,7 @@ import java.util.zip.ZipOutputStream;
 import org.keelfs.base.Plural;
 import org.keelfs.base.Release;
 
-/** Packs the state of this process for a bug report. Stateless. */
+/** Collects the state of this process into an archive for a bug report. Stateless. */
 public final class Diagnosis {
     /** The stacks of ten thousand threads exceed this limit. */
     private static final int THREADS_BYTES_MAX = 8 << 20;
@@ -48,7 +48,10 @@ public final class Diagnosis {
         return bytes.toByteArray();
     }
 
-    /** A web address for alerts may have a secret in it. The address has commas, but no spaces. */
+    /**
+     * Formats the settings, hiding the alert webhook because its URL may contain a secret. The URL
+     * can contain commas, but no spaces.
+     */
     private static String settings(Record config) {
         return config.toString()
                 .replaceAll("(alertWebhook=)\\S+(?=, |]$)", "$1(hidden)")

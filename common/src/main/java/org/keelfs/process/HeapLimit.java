@@ -12,15 +12,15 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 
 /**
- * Applies the setting {@code heap}. A JVM fixes its limits before it can read a setting, so a
- * process with other limits replaces itself (execv(3)). The defaults need no second start: they are
- * flags in scripts/jvm.sh. Stateless.
+ * Applies the setting {@code heap}. A JVM fixes its memory limits before it can read a setting, so
+ * a process that needs other limits re-executes itself (execv(3)). The defaults need no restart,
+ * because they are flags in scripts/jvm.sh. Stateless.
  */
 public final class HeapLimit {
     /** The highest setting, MiB. A larger heap has no compressed references. */
     public static final int MIB_MAX = 31 << 10;
 
-    /** Marks the second start. */
+    /** System property that marks the re-executed process. */
     private static final String APPLIED = "keelfs.heap.applied";
 
     /** Buffers that fit into the direct memory of scripts/jvm.sh. */
@@ -64,7 +64,8 @@ public final class HeapLimit {
         }
         flags.add("-D" + APPLIED);
         String line = Files.readString(Path.of("/proc/self/cmdline"), StandardCharsets.ISO_8859_1);
-        // Both launchers name themselves behind their flags, and the last flag counts.
+        // Both launchers set this property after their other flags, and the JVM uses the last
+        // occurrence of a flag.
         int at = line.indexOf("\0-Dkeelfs.launcher=");
         if (at < 0) {
             throw new FsException(

@@ -13,14 +13,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The time of the last ERROR in the log of this process, which servers report for an alert. The
- * text stays on the host, because a log may name files and people. {@code logback.xml} sets up the
- * appender. Thread-safe.
+ * A log appender that records the time of the last ERROR in this process, which servers report so
+ * that an alert can be raised. The message stays on the host, because a log may name files and
+ * users. {@code logback.xml} sets up the appender. Thread-safe.
  */
 public final class LastLogError extends UnsynchronizedAppenderBase<ILoggingEvent> {
     private static final String NAME = "LAST_ERROR";
 
-    /** An empty file, so a full disk has room for it. Its modification time is the content. */
+    /**
+     * The file whose modification time stores the time of the error. It is empty, so that it also
+     * works on a full disk.
+     */
     private static final String FILE = "last-error";
 
     private volatile long lastMs;
@@ -63,14 +66,14 @@ public final class LastLogError extends UnsynchronizedAppenderBase<ILoggingEvent
     }
 
     /**
-     * Keeps the time in a server's directory, and reads that of an earlier run. A fatal error ends
-     * the process before its next report, so the next process reports that error.
+     * Persists the time in a server's directory, and loads that of an earlier run. A fatal error
+     * terminates the process before its next report, so the next process reports that error.
      */
     public static void keepIn(Path directory) {
         installed().ifPresent(appender -> appender.useDirectory(directory));
     }
 
-    /** Milliseconds since 1970; 0: no error is known. */
+    /** Returns the time of the last error in milliseconds since 1970, or 0 if none is known. */
     public static long timeMs() {
         return installed().map(LastLogError::lastMs).orElse(0L);
     }

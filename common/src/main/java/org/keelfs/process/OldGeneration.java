@@ -6,9 +6,10 @@ import java.lang.management.MemoryType;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * Collects the old generation before it grows much beyond its live objects. The serial and the
- * parallel collector of JDK 25 first let it grow to the limit of the heap. That limit has to be far
- * above the usual need, so garbage would take most of the resident memory (decision 0122).
+ * Keeps resident memory low by collecting the old generation before it grows much beyond its live
+ * objects. The serial and parallel collectors of JDK 25 would first let it grow to the heap limit.
+ * That limit has to be far above the usual need, so garbage would take up most of the resident
+ * memory (decision 0122).
  */
 public final class OldGeneration {
     private static final long POLL_INTERVAL_NS = 1_000_000_000;
@@ -16,10 +17,10 @@ public final class OldGeneration {
     private OldGeneration() {}
 
     /**
-     * Looks at the heap every second. Never returns: a daemon thread runs it.
+     * Checks the heap every second. Never returns, so run it on a daemon thread.
      *
-     * @param growthMib growth that is always allowed. Less means more collections
-     * @param growthPercent the same as a share of the live objects
+     * @param growthMib growth that is always allowed. A smaller value means more collections
+     * @param growthPercent allowed growth as a percentage of the live objects, if that is more
      */
     public static void watch(long growthMib, int growthPercent) {
         long liveBytes = 0;
@@ -37,7 +38,10 @@ public final class OldGeneration {
         }
     }
 
-    /** The pools of the young generation support no threshold. */
+    /**
+     * Returns the usage of the old generation. Its pools are recognized by their usage threshold,
+     * which the young generation does not support.
+     */
     private static long usedBytes() {
         return ManagementFactory.getMemoryPoolMXBeans().stream()
                 .filter(pool -> pool.getType() == MemoryType.HEAP)

@@ -7,8 +7,8 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Printable;
 
 /**
- * The message of a log line and its exception, without control characters. So a name cannot forge a
- * line, or control the terminal of the reader. {@code logback.xml} sets it up.
+ * Formats the message and exception of a log entry with control characters escaped, so that a name
+ * cannot forge a line or control the reader's terminal. {@code logback.xml} sets it up.
  */
 public final class PrintableMessage extends ThrowableHandlingConverter {
     /** Characters of a message. {@link RecentLog} keeps thousands of them. */
@@ -18,7 +18,7 @@ public final class PrintableMessage extends ThrowableHandlingConverter {
     public String convert(ILoggingEvent event) {
         var text = new StringBuilder(line(event.getFormattedMessage()));
         if (event.getThrowableProxy() != null) {
-            // Every line is indented, so none looks like the begin of an entry.
+            // Every line is indented, so that none looks like the start of an entry.
             ThrowableProxyUtil.asString(event.getThrowableProxy())
                     .lines()
                     .forEach(

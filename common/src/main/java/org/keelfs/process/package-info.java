@@ -1,4 +1,4 @@
-/** Duties of a long-running process: start, signals, log, heap and diagnosis. */
+/** Support for long-running processes: startup, signals, logging, heap limits and diagnostics. */
 @NullMarked
 package org.keelfs.process;
 

@@ -5,8 +5,9 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.model.NodeId;
 
 /**
- * Base class of rounds over a replica set. A round repeats unanswered requests until its deadline,
- * and finishes exactly once. Confined to its chunk's thread or lock.
+ * Base class of rounds, each of which performs one quorum operation on a replica set. A round
+ * resends requests that got no reply until its deadline, and finishes exactly once. Confined to its
+ * chunk's thread or lock.
  *
  * @param <O> its outcome
  */
@@ -15,13 +16,13 @@ public abstract class AskingRound<O> implements Round<O> {
     private boolean finished;
 
     /**
-     * @param times of its attempts, and its deadline
+     * @param times the timing of its attempts, and its deadline
      */
     protected AskingRound(RoundTimes times) {
         this.requests = new RequestTable(times);
     }
 
-    /** The requests that wait for an answer. */
+    /** Returns the requests that are waiting for a reply. */
     protected final RequestTable requests() {
         return requests;
     }
@@ -30,7 +31,7 @@ public abstract class AskingRound<O> implements Round<O> {
         return finished;
     }
 
-    /** Ends the round; only the first call counts. */
+    /** Finishes the round. Only the first call has an effect. */
     protected void finish(O outcome, RoundEffects<O> out) {
         if (!finished) {
             finished = true;
@@ -39,25 +40,28 @@ public abstract class AskingRound<O> implements Round<O> {
         }
     }
 
-    /** Goes on after a finish, with a new deadline. */
+    /** Resumes a finished round, with a new deadline. */
     protected final void goOn(RoundTimes times) {
         finished = false;
         requests = new RequestTable(times);
     }
 
     /**
-     * The outcome at the deadline.
+     * Returns the outcome when the deadline expires.
      *
-     * @param silent the nodes that did not answer
+     * @param silent the nodes that did not reply
      */
     protected abstract O timedOut(List<NodeId> silent);
 
-    /** The outcome if the epoch is known to be over, or null. No answer can help then. */
+    /**
+     * Returns the outcome if the epoch is known to be over, in which case no reply can help.
+     * Otherwise returns null.
+     */
     protected @Nullable O passed() {
         return null;
     }
 
-    /** These nodes did not answer within one attempt, and were asked again. */
+    /** Called for nodes that did not reply within one attempt, after their requests were resent. */
     protected void onSilent(List<NodeId> nodes, long nowNs, RoundEffects<O> out) {}
 
     @Override

@@ -6,10 +6,10 @@ import org.keelfs.model.SectorRun;
 import org.keelfs.model.SessionId;
 
 /**
- * The right of a session to use one chunk in one epoch.
+ * The permission of a session to use one chunk in one epoch.
  *
  * @param whole all sectors of the chunk
- * @param session the holder of the right
+ * @param session the session that has the permission
  */
 public record ChunkGrant(
         ChunkId chunk, long epoch, ReplicaSet set, SectorRun whole, Mode mode, SessionId session) {
@@ -19,7 +19,7 @@ public record ChunkGrant(
         READ,
         /** Read and write. No other session uses the epoch. */
         WRITE,
-        /** Read and write by the rounds of R8, as others may. */
+        /** Read and write with the rounds of rule R8, while other sessions may do the same. */
         SHARED
     }
 }

@@ -11,23 +11,25 @@ import org.keelfs.model.Timestamp;
 import org.keelfs.register.ChunkGrant.Mode;
 
 /**
- * One session's knowledge of one OPEN chunk in one epoch (R1): which replicas are sealed, which
- * runs each missed, which writes are not settled. The rounds update this object. Confined to the
- * lock or thread of its chunk.
+ * Tracks what one session knows about the replicas of one OPEN chunk in one epoch (R1). A write
+ * needs only a majority, so some replicas may lack it, and a read must avoid those. This class
+ * records which replicas are sealed, which runs of sectors each has missed, and which writes have
+ * not yet reached a majority. The rounds update it. Confined to the lock or thread of its chunk.
  */
 public class ChunkSession {
-    /* Each replica has a list of the runs of this epoch that it has not acknowledged. A run enters
-     * the list when its write starts, so silence, refusal and loss need no bookkeeping. An OK to
-     * the WRITE removes the run. After a catch-up is APPLIED, the target misses the runs that its
-     * source missed at the time of the STAMPS, and all runs written since (R5, R7). A newer write
-     * of a sector replaces the older ones in the list.
-     *
-     * A holder of WRITE must keep this object as long as its epoch: without it a read could come
-     * from a replica that missed a run. If it is lost, ask for a fresh epoch. */
+    /*
+     * Each replica has a list of the runs of this epoch that it has not acknowledged. A run enters
+     * the list when its write starts, so timeouts, refusals and lost messages need no bookkeeping.
+     * An OK to the WRITE removes the run. After a catch-up is APPLIED, the target misses the runs
+     * that its source missed at the time of the STAMPS, and all runs written since (R5, R7). A
+     * newer write of a sector replaces the older ones in the list. A holder of WRITE must keep
+     * this object as long as its epoch, because without it a read could come from a replica that
+     * missed a run. If it is lost, ask for a fresh epoch.
+     */
 
     /**
-     * Missed runs remembered for one replica. A run takes about 100 bytes; with more, a comparison
-     * of STAMPS is cheaper.
+     * Maximum number of missed runs that are tracked for one replica. A run takes about 100 bytes;
+     * beyond this number, comparing STAMPS is cheaper.
      */
     public static final int MISSED_RUNS_MAX = 1024;
 
@@ -52,10 +54,13 @@ public class ChunkSession {
     /** The last write, if no replica had missed anything before it. */
     private @Nullable Timestamp lastAlone;
 
-    /** Digest of a replica that missed nothing; null: not known. */
+    /** Digest of a replica that missed nothing, or null if it is unknown. */
     private @Nullable Digest digest;
 
-    /** The sectors written so far, while the chunk is new and none was written twice. Else null. */
+    /**
+     * The sectors written so far, as long as the chunk is new and no sector was written twice.
+     * Otherwise null.
+     */
     private @Nullable BitSet writtenOnce;
 
     private static final class ReplicaView {
@@ -120,10 +125,10 @@ public class ChunkSession {
     }
 
     /**
-     * For a chunk that is OPEN according to its layout.
+     * Creates the session for a chunk that is OPEN according to its layout.
      *
-     * @param before what the last writer handed over, which may be this session; null for a reader.
-     *     A writer goes on in an epoch only if every replica has everything
+     * @param before what the last writer, possibly this session, handed over; null for a reader. A
+     *     writer continues in an existing epoch only if every replica has all writes
      */
     public static ChunkSession joined(
             ChunkGrant grant, CounterSource counters, @Nullable WholeChunk before) {
@@ -143,7 +148,7 @@ public class ChunkSession {
         return nextTimestampAbove(0);
     }
 
-    /** The same with a counter above one that was seen in this epoch. */
+    /** Returns an unused timestamp whose counter is above one that was seen in this epoch. */
     Timestamp nextTimestampAbove(long counterSeen) {
         long seen = Math.max(countersBefore, counterSeen);
         return new Timestamp(grant.epoch(), counters.nextAbove(seen), grant.session().value());
@@ -151,16 +156,16 @@ public class ChunkSession {
 
     // ---- what the rounds learn ----
 
-    /** A write goes out for the first time. */
+    /** Records that a write is being sent for the first time. */
     public void onWriteStarted(SectorRun run, Timestamp timestamp, boolean hole) {
         written = true;
         lastCounter = Math.max(lastCounter, timestamp.counter());
         sectorsWritten += run.count();
-        // A replica that answers the write is sealed.
+        // A replica that acknowledges the write is sealed.
         boolean alone = replicas.stream().allMatch(ReplicaView::missedNothing);
         var once = writtenOnce;
         if (once != null && once.get(run.first(), run.end()).isEmpty()) {
-            // The digest follows from the writes, so it rests on the word of no replica.
+            // The digest is computed from the writes, so no replica has to be trusted for it.
             once.set(run.first(), run.end());
             digest = SectorHash.of(run, timestamp).xor(digest == null ? Digest.EMPTY : digest);
         } else {
@@ -188,12 +193,12 @@ public class ChunkSession {
         }
     }
 
-    /** Sectors written in the epoch, also by the writers before. */
+    /** Returns the number of sectors written in the epoch, including those of earlier writers. */
     public long sectorsWritten() {
         return sectorsWritten;
     }
 
-    /** A replica stored this write, or has something newer. */
+    /** Records that a replica has stored this write, or has something newer. */
     public void onAcknowledged(NodeId node, SectorRun run, Timestamp timestamp) {
         var replica = replica(node);
         replica.sealed = true;
@@ -205,7 +210,8 @@ public class ChunkSession {
     }
 
     /**
-     * A replica told its digest in the answer to this write. It counts if no other replica differs.
+     * Records the digest that a replica reported in its reply to this write. It is used only if no
+     * other replica reports a different one.
      */
     public void onDigest(Timestamp write, Digest told) {
         if (!write.equals(lastAlone)) {
@@ -219,7 +225,7 @@ public class ChunkSession {
         }
     }
 
-    /** The write is at a majority. */
+    /** Records that the write has reached a majority. */
     public void onSettled(SectorRun run, Timestamp timestamp) {
         unsettled.removeUpTo(run, timestamp);
         replicas.forEach(this::boundMissed);
@@ -235,7 +241,7 @@ public class ChunkSession {
         replica(node).sealed = false;
     }
 
-    /** Notes what an answer in a SHARED epoch tells about the replica's seal. */
+    /** Records what a reply in a SHARED epoch shows about the replica's seal. */
     void onSharedReply(NodeId node, RegisterReply reply) {
         if (reply instanceof RegisterReply.StampsAnswer(_, long sealed, _)) {
             replica(node).sealed = sealed == grant.epoch();
@@ -261,7 +267,9 @@ public class ChunkSession {
 
     // ---- catching up (R7) ----
 
-    /** The STAMPS of this source are about to be asked for, for this target. */
+    /**
+     * Begins a catch-up of the target. Called just before the STAMPS of the source are requested.
+     */
     public void beginCatchUp(NodeId target, NodeId source) {
         var from = replica(source);
         Invariant.check(from.sealed && !from.lagging, "a source knows what it missed");
@@ -273,7 +281,10 @@ public class ChunkSession {
         return replica(source).missed.copy();
     }
 
-    /** The target has all that the source's STAMPS showed, by an APPLIED or by OKs. */
+    /**
+     * Records that the target has confirmed, by an APPLIED or by OKs, everything that the source's
+     * STAMPS showed.
+     */
     public void onCaughtUp(NodeId target) {
         var replica = replica(target);
         var missed = replica.missedByCatchUp;
@@ -290,7 +301,10 @@ public class ChunkSession {
         replica(target).missedByCatchUp = null;
     }
 
-    /** Replicas that are not sealed, lag, or missed something, ascending: they want a catch-up. */
+    /**
+     * Returns the replicas that need a catch-up because they are not sealed, lag, or missed a run,
+     * in ascending order.
+     */
     public List<NodeId> behind() {
         return replicas.stream().filter(r -> !clean(r)).map(r -> r.node).toList();
     }
@@ -400,7 +414,10 @@ public class ChunkSession {
         return replica.sealed && !replica.lagging && !replica.missed.overlaps(run);
     }
 
-    /** Writes of this run that are in flight or in doubt: their values must not be shown. */
+    /**
+     * Returns the writes to this run that are in flight or in doubt. Their values must not be
+     * returned to a reader.
+     */
     public List<StampRun> unsettled(SectorRun run) {
         return unsettled.within(run);
     }
@@ -413,8 +430,8 @@ public class ChunkSession {
     }
 
     /**
-     * The chunk that the holder of WRITE hands over when no write will follow. Null: some replica
-     * may have missed a run.
+     * Returns the state that the holder of WRITE hands over when no write will follow, or null if
+     * some replica may have missed a run.
      */
     public @Nullable WholeChunk handOver() {
         // The nodes do not know a new chunk before its first write.

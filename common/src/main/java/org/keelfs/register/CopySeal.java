@@ -4,9 +4,9 @@ import java.util.List;
 import org.keelfs.model.NodeId;
 
 /**
- * The first seal of a copy of a frozen chunk (docs/decisions/0070). A copy begins with the contents
- * of its origin, and a replica without a seal does not have them. So this round waits for a replica
- * that has copied the origin. Every majority has one that can.
+ * The first seal of a copy of a frozen (copy-on-write) chunk (docs/decisions/0070). A copy begins
+ * with the contents of its origin, which a replica without a seal does not have. This round
+ * therefore waits for a replica that has copied the origin. Every majority includes one that can.
  */
 public final class CopySeal extends SealRound {
     public CopySeal(SealPlan plan) {

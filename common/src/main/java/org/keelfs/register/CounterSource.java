@@ -1,8 +1,9 @@
 package org.keelfs.register;
 
 /**
- * The counters of one session's timestamps. One source serves all chunks, epochs and threads of a
- * session, so that no (epoch, counter) comes twice, whatever is forgotten in between.
+ * Generates the counters of one session's timestamps. One source serves all chunks, epochs and
+ * threads of a session, so that no pair of epoch and counter is used twice, even if a chunk's state
+ * is discarded in between.
  */
 public class CounterSource {
     private long last;

@@ -1,7 +1,7 @@
 package org.keelfs.register;
 
-/** How a fence ended. */
+/** The result of a {@link FenceRound}. */
 public sealed interface FenceOutcome permits FenceOutcome.Fenced, StaleEpoch, QuorumLost {
-    /** A majority promised: no operation of an earlier epoch succeeds any more. */
+    /** A majority has promised the epoch, so no operation of an earlier epoch can succeed. */
     record Fenced(long epoch) implements FenceOutcome {}
 }

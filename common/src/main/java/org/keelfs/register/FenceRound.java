@@ -7,9 +7,9 @@ import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 
 /**
- * Fences a chunk that an evicted session could still reach, before it is dropped (R11): PROMISE of
- * a fresh epoch at a majority. Only after that may the drop be committed. Confined to its driver's
- * thread.
+ * Fences a chunk that an evicted session could still access, before the chunk is dropped (R11). The
+ * round has a majority PROMISE a fresh epoch, so that the session can no longer write. Only after
+ * that may the drop be committed. Confined to its driver's thread.
  */
 public final class FenceRound extends AskingRound<FenceOutcome> {
     private final ReplicaSet set;
@@ -52,7 +52,9 @@ public final class FenceRound extends AskingRound<FenceOutcome> {
         }
     }
 
-    /** A node that cannot be asked counts as lost, one that is silent is asked again. */
+    /**
+     * Treats a node whose request failed as lost. A node that merely does not reply is asked again.
+     */
     @Override
     public void onFailure(
             NodeId from, RegisterRequest request, long nowNs, RoundEffects<FenceOutcome> out) {

@@ -15,17 +15,23 @@ import org.keelfs.model.Timestamp;
 import org.keelfs.register.RegisterReply.Reason;
 
 /**
- * Brings one replica to given timestamps. FETCHes the differing sectors from other replicas, STAGEs
- * them in steps, and INSTALLs the rest. Confined to a round, which passes on answers and time.
+ * Brings one replica to a given set of sector versions, by copying only the sectors that differ
+ * (the fixes). It FETCHes them from other replicas, STAGEs them at the target in steps, and sends
+ * the rest with the final INSTALL. Confined to a round, which forwards replies and ticks to it.
  */
 public final class FixTransfer {
-    /** Sectors of one FETCH and one STAGE: with their envelopes half of the largest frame. */
+    /**
+     * Maximum sectors of one FETCH or STAGE. With their envelopes they fill half of the largest
+     * frame.
+     */
     private static final int STEP_SECTORS = 128;
 
-    /** Fixes of one STAGE. Holes and removals have no bytes, but take room in the message. */
+    /**
+     * Maximum fixes of one STAGE. Holes and removals have no data, but take space in the message.
+     */
     private static final int STEP_FIXES = 1024;
 
-    /** Sectors that may be fetched in vain to save a request. */
+    /** Number of unneeded sectors that may be fetched to save a request. */
     private static final int GAP_SECTORS = 8;
 
     /** FETCHes and STAGEs in flight. The STAGEs share the syncs of the target. */
@@ -36,15 +42,15 @@ public final class FixTransfer {
 
     /** Result of the transfer. */
     public sealed interface Result {
-        /** The target is sealed in the epoch with just these contents. */
+        /** The target is sealed in the epoch with exactly these contents. */
         record Applied(int allocatedDelta) implements Result {}
 
         /** The target was sealed already; nothing of this transfer is in place. */
         record Have(long sealed, Digest digest) implements Result {}
 
         /**
-         * Fixes that were staged earlier spoiled the digest, and are dropped. Start again from the
-         * target's STAMPS.
+         * Fixes that were staged earlier caused a digest mismatch, and have been dropped. Start
+         * again from the target's STAMPS.
          */
         record Mismatch() implements Result {}
 
@@ -80,7 +86,7 @@ public final class FixTransfer {
         }
     }
 
-    /** A STAGE in flight, and the FETCHes whose answers have its bytes. */
+    /** A STAGE in flight, and the FETCHes whose replies hold its bytes. */
     private record StagedStep(RegisterRequest stage, List<RegisterRequest> fetches) {}
 
     private FixTransfer(
@@ -101,7 +107,10 @@ public final class FixTransfer {
         this.requests = new RequestTable(times);
     }
 
-    /** The target has these contents already, and needs only an INSTALL without fixes. */
+    /**
+     * Creates a transfer for a target that already has these contents, and needs only an INSTALL
+     * without fixes.
+     */
     static FixTransfer nothing(
             ChunkId chunk, long epoch, NodeId target, Digest digest, RoundTimes times) {
         return new FixTransfer(
@@ -115,7 +124,8 @@ public final class FixTransfer {
     }
 
     /**
-     * A transfer of exactly these contents. A source's value counts only with the wanted timestamp.
+     * Creates a transfer of exactly these contents. A source's value is accepted only if it has the
+     * expected timestamp.
      */
     static FixTransfer exactly(
             ChunkGrant in,
@@ -137,7 +147,10 @@ public final class FixTransfer {
         return transfer;
     }
 
-    /** A transfer of one source's present values. The source may be written meanwhile. */
+    /**
+     * Creates a transfer of one source's current values. The source may be written during the
+     * transfer.
+     */
     public static FixTransfer fromLiveSource(
             ChunkGrant in, NodeId target, StampMap have, Source source, RoundTimes times) {
         var transfer =
@@ -248,7 +261,9 @@ public final class FixTransfer {
         }
     }
 
-    /** Whether the target has refused bytes for lack of room. The transfer goes on trying. */
+    /**
+     * Returns whether the target has refused data for lack of space. The transfer keeps retrying.
+     */
     public boolean isTargetFull() {
         return targetFull && result == null;
     }
@@ -273,7 +288,7 @@ public final class FixTransfer {
         digest = digest.xor(SectorHash.of(value.run(), value.timestamp()));
     }
 
-    /** Whether the answer was for this transfer. */
+    /** Handles a reply, and returns whether it belonged to this transfer. */
     public boolean onReply(
             NodeId from,
             RegisterRequest request,
@@ -380,12 +395,16 @@ public final class FixTransfer {
         again.forEach(this::need);
     }
 
-    /** No answer will come. Whether the request was of this transfer. */
+    /**
+     * Handles a request that will get no reply, and returns whether it belonged to this transfer.
+     */
     public boolean onFailure(NodeId from, RegisterRequest request, long nowNs) {
         return requests.failed(from, request, nowNs);
     }
 
-    /** Sends again what is due; a silent source is replaced if there is another. */
+    /**
+     * Resends the requests that are due. An unresponsive source is replaced if there is another.
+     */
     public void onTick(long nowNs, RoundEffects<?> out) {
         if (result != null) {
             return;
@@ -404,7 +423,7 @@ public final class FixTransfer {
         return result == null ? requests.nextDeadlineNs() : Long.MAX_VALUE;
     }
 
-    /** Nodes that are waited for. */
+    /** Returns the nodes whose replies are outstanding. */
     public List<NodeId> silent() {
         return result == null ? requests.silent() : List.of();
     }

@@ -1,18 +1,19 @@
 package org.keelfs.register;
 
 /**
- * The chunks for which a store has no vote (R12), by the epoch in which their replica set was
- * committed.
+ * Describes the chunks for which a store may lack acknowledged data, and so must not take part in a
+ * quorum (R12). The chunks are identified by the epoch in which their replica set was committed.
  *
- * @param before the store lost data in this epoch, and is non-voting for all earlier sets; 0: never
- * @param gapFrom from this epoch on another copy of the store served in its place
- * @param gapUntil the store came back in this epoch; 0: it was never replaced
+ * @param before the epoch in which the store lost data, or 0 if it never did. It is non-voting for
+ *     all earlier sets
+ * @param gapFrom the epoch from which another copy of the store served in its place
+ * @param gapUntil the epoch in which the store came back, or 0 if it was never replaced
  */
 public record NonVoting(long before, long gapFrom, long gapUntil) {
-    /** Of a store that has all that its node acknowledged. */
+    /** The value for a store that has everything that its node acknowledged. */
     public static final NonVoting NONE = new NonVoting(0, 0, 0);
 
-    /** Of a store that may lack anything before this epoch. */
+    /** Returns the value for a store that may lack anything before this epoch. */
     public static NonVoting since(long epoch) {
         return new NonVoting(epoch, 0, 0);
     }
@@ -22,7 +23,7 @@ public record NonVoting(long before, long gapFrom, long gapUntil) {
         return membersSince < before || (membersSince >= gapFrom && membersSince < gapUntil);
     }
 
-    /** Non-voting wherever one of the two is, and between their gaps. */
+    /** Returns the union, which is non-voting wherever either is, and also between their gaps. */
     public NonVoting and(NonVoting other) {
         long from =
                 Math.min(

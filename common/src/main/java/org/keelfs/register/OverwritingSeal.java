@@ -6,17 +6,20 @@ import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.Timestamp;
 
 /**
- * A seal that gives the other members all sectors of the voters, also those whose timestamps they
- * have. A malicious writer can store different bytes under one timestamp. Each replica changes at
- * its INSTALL, all or nothing.
+ * A seal that copies all sectors from the voters to the other members, even sectors whose
+ * timestamps already match. This is needed because a malicious writer can store different bytes
+ * under one timestamp. Each replica changes atomically at its INSTALL.
  */
 public final class OverwritingSeal extends RescueSeal {
     private final ReplicaSet voters;
 
-    /** Differs from every sector: nothing was written in the epoch of the seal. */
+    /**
+     * Timestamps that differ from those of every sector, because nothing was written in the epoch
+     * of the seal.
+     */
     private final List<StampRun> unknown;
 
-    /** The hint of the plan is not used: it would show all members as equal. */
+    /** Ignores the hint of the plan, because it would make all members appear equal. */
     public OverwritingSeal(SealPlan plan) {
         super(new SealPlan(plan.grant(), plan.voters(), plan.whole(), null, plan.times()));
         this.voters = plan.voters();

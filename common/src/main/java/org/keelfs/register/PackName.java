@@ -1,9 +1,10 @@
 package org.keelfs.register;
 
 /**
- * The pack that has replaced a chunk, as the tombstone of a replica names it.
+ * Identifies the pack (erasure-coded form) that has replaced a chunk, as recorded in the tombstone
+ * of a replica.
  *
- * @param label the first half of the SHA-256 of the pack's label. A writer can imitate a label, but
+ * @param label the first half of the SHA-256 of the pack's label. A writer can forge a label, but
  *     not this name
  */
 public record PackName(long pack, Digest label) {}

@@ -5,8 +5,8 @@ import org.keelfs.model.Payload;
 import org.keelfs.model.Timestamp;
 
 /**
- * Makes the stored sectors of a value once its timestamp is known: the encryption needs the
- * timestamp. Called at most once in a round, under the chunk's lock.
+ * Produces the stored sectors of a value once its timestamp is known, because the encryption needs
+ * the timestamp. Called at most once in a round, under the chunk's lock.
  */
 @FunctionalInterface
 public interface PayloadSource {

@@ -5,8 +5,8 @@ import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 
 /**
- * Counts the answers of a replica set until a majority agreed, or cannot any more. Confined to its
- * round. A replica that failed may still agree to a repeated request. An agreement is final.
+ * Counts the replies of a replica set until a majority has agreed, or no longer can. A replica that
+ * failed may still agree to a retried request, but an agreement is final. Confined to its round.
  */
 public final class QuorumCount {
     private final ReplicaSet set;
@@ -18,7 +18,7 @@ public final class QuorumCount {
         this.set = set;
     }
 
-    /** Notes that this replica agreed; one outside the set counts nothing. */
+    /** Records that this replica agreed. A node outside the set is ignored. */
     public void add(NodeId node) {
         int bit = bit(node);
         agreed |= bit;
@@ -44,7 +44,7 @@ public final class QuorumCount {
         return set.size() - Integer.bitCount(failed) < set.majority();
     }
 
-    /** Whether the count is over, unless a failed replica answers after all. */
+    /** Returns whether the outcome is decided, unless a failed replica replies after all. */
     boolean decided() {
         return reached() || lost();
     }

@@ -12,11 +12,11 @@ public sealed interface ReadOutcome
                 StaleEpoch,
                 QuorumLost {
     /**
-     * The values may be shown.
+     * The values may be returned to the reader.
      *
      * @param values ascending, not overlapping; sectors left out read as zeros
      * @param source the replica that sent them
-     * @param damaged replicas whose bytes of this run are unreadable: to be repaired
+     * @param damaged replicas that cannot read this run and need a repair
      */
     record Answered(List<ValueRun> values, NodeId source, List<NodeId> damaged)
             implements ReadOutcome {}
@@ -25,8 +25,8 @@ public sealed interface ReadOutcome
     record Written(List<StampRun> stamps) implements ReadOutcome {}
 
     /**
-     * A write of these sectors is in flight or in doubt: send it again until stored, then read anew
-     * (R5).
+     * A write of these sectors is in flight or in doubt. Resend it until it is stored, then read
+     * again (R5).
      */
     record InDoubt(List<StampRun> unsettled) implements ReadOutcome {}
 

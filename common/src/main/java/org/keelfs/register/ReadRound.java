@@ -10,10 +10,11 @@ import org.keelfs.model.SectorRun;
 import org.keelfs.register.RegisterReply.Reason;
 
 /**
- * Reads bytes, or only their timestamps, under a READ or WRITE lease. One replica that has the run
- * gets READ or STAMPS. Its answer is enough if the lease is valid at that moment. Otherwise the
- * round needs OK to a PROBE from a majority, and the source counts as one. After failure, silence
- * or damage it asks the next source, and probes all replicas that it has not asked yet.
+ * Reads data, or only its timestamps, under a READ or WRITE lease. The round sends READ or STAMPS
+ * to one replica that has the run. That reply suffices if the lease is valid when it arrives.
+ * Otherwise a majority, including the source, must confirm by an OK to a PROBE that no later epoch
+ * has begun. After a failure, a timeout or damage, the round asks the next source, and probes all
+ * replicas that it has not asked yet.
  *
  * <p>Confined to its chunk's thread or lock.
  */
@@ -33,16 +34,19 @@ public final class ReadRound extends AskingRound<ReadOutcome> {
         ReadLease NONE = () -> false;
 
         /**
-         * Whether this very lease is still held and in time, and its holder has opened no later
-         * session of the chunk. Must not wait, nor take a lock.
+         * Returns whether this very lease is still held and unexpired, and its holder has opened no
+         * later session of the chunk. Must not block or take a lock.
          */
         boolean isValid();
     }
 
-    /* If a majority had p <= e after the read began, no later epoch was open before. Under a valid
-     * lease a later epoch may be open, but nothing was written in it. In both cases the newest
-     * value of this epoch is the newest of all. At the answer the round checks again whether the
-     * value may be shown: the bytes may include a new write that is not settled (R5). */
+    /*
+     * If a majority had promised no epoch above this one after the read began, no later epoch was
+     * open before. Under a valid lease a later epoch may be open, but nothing was written in it.
+     * In both cases the newest value of this epoch is the newest of all. When the reply arrives,
+     * the round checks again whether the value may be returned, because it may include a new write
+     * that has not reached a majority (R5).
+     */
     private final ChunkSession session;
     private final ReplicaSet set;
     private final SectorRun run;
@@ -209,7 +213,7 @@ public final class ReadRound extends AskingRound<ReadOutcome> {
         }
     }
 
-    /** This replica cannot give the bytes, but may still give its vote. */
+    /** Drops a replica as a source of the data. It may still vote. */
     private void dropSource(NodeId node, long nowNs, RoundEffects<ReadOutcome> out) {
         if (requests().take(node, question)) {
             int index = sources.indexOf(node);

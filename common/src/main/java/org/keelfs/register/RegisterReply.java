@@ -2,52 +2,63 @@ package org.keelfs.register;
 
 import java.util.List;
 
-/** The answer of a replica. STALE and UNSEALED are never an acknowledgement. */
+/**
+ * A replica's reply to a {@link RegisterRequest}. STALE and UNSEALED are never an acknowledgement.
+ */
 public sealed interface RegisterReply {
-    /** To PROMISE. */
+    /** The reply to PROMISE. */
     record Promised(long sealed, Digest digest) implements RegisterReply {}
 
-    /** To STAMPS: ascending, not overlapping; sectors never written are left out. */
+    /**
+     * The reply to STAMPS. The runs ascend and do not overlap, and sectors that were never written
+     * are omitted.
+     */
     record StampsAnswer(List<StampRun> stamps, long sealed, Digest digest)
             implements RegisterReply {}
 
-    /** To READ and FETCH: ascending, not overlapping; sectors never written are left out. */
+    /**
+     * The reply to READ and FETCH. The runs ascend and do not overlap, and sectors that were never
+     * written are omitted.
+     */
     record Values(List<ValueRun> values) implements RegisterReply {}
 
-    /** To STAGE. */
+    /** The reply to STAGE. */
     record Staged() implements RegisterReply {}
 
-    /** To INSTALL: this very request put the fixes in place. */
+    /** The reply to an INSTALL that has itself applied the fixes. */
     record Applied(int allocatedDelta) implements RegisterReply {}
 
     /**
-     * To INSTALL and STAGE, nothing changed: the replica is already sealed in this or a later
-     * epoch.
+     * The reply to INSTALL and STAGE if the replica is already sealed in this or a later epoch.
+     * Nothing changed.
      */
     record Have(long sealed, Digest digest) implements RegisterReply {}
 
     /**
-     * To WRITE: this value or a newer one is durable.
+     * The reply to WRITE: this value or a newer one is durable.
      *
-     * @param allocatedDelta change in sectors that hold data
-     * @param digest of the replica after it
+     * @param allocatedDelta change in the number of sectors that hold data
+     * @param digest the replica's digest after the write
      */
     record Stored(int allocatedDelta, Digest digest) implements RegisterReply {}
 
-    /** To PROBE. */
+    /** The successful reply to PROBE. */
     record ProbeOk() implements RegisterReply {}
 
     /**
-     * To any request; nothing changed. A later epoch is promised, or the request's epoch is not
-     * above the node's floor. A promise below the request's epoch comes from a tombstone. That
-     * replica is empty, has no vote, and takes only an INSTALL.
+     * The reply to any request if a later epoch is promised, or the request's epoch is not above
+     * the node's floor. Nothing changed. A promise below the request's epoch comes from a
+     * tombstone. That replica is empty, has no vote, and accepts only an INSTALL.
      */
     record Stale(long promised) implements RegisterReply {}
 
-    /** To READ and WRITE: this replica is not sealed in the request's epoch. */
+    /** The reply to READ and WRITE if this replica is not sealed in the request's epoch. */
     record Unsealed(long sealed) implements RegisterReply {}
 
-    /** This replica cannot answer: it never had the chunk, lost it, or its copy is damaged. */
+    /**
+     * This replica cannot serve the request: it never had the chunk, lost it, or its copy is
+     * damaged.
+     */
     record Refused(Reason reason) implements RegisterReply {}
 
     /** Why a replica refuses. */
@@ -60,7 +71,7 @@ public sealed interface RegisterReply {
         DAMAGED,
         /** The fixes of an INSTALL do not give its digest; nothing changed. */
         DIGEST_MISMATCH,
-        /** No room for the bytes; nothing changed. */
+        /** There is no free space for the data. Nothing changed. */
         NO_SPACE,
         /** This replica of a copy does not have the contents of its origin yet. */
         UNCOPIED,

@@ -8,8 +8,8 @@ import org.keelfs.model.SectorRun;
 import org.keelfs.model.Timestamp;
 
 /**
- * A request to a replica (DESIGN, "Registers"). Every request names the chunk and the operation
- * epoch, apart from the timestamps of the values it carries.
+ * A request to a replica (DESIGN, "Registers"). Every request names the chunk and the epoch of the
+ * operation, which is separate from the timestamps of the values that it carries.
  */
 public sealed interface RegisterRequest {
     ChunkId chunk();
@@ -20,13 +20,16 @@ public sealed interface RegisterRequest {
     /** Promise to refuse older epochs. With a hint (R4) the replica may seal at once. */
     record Promise(ChunkId chunk, long epoch, @Nullable Hint hint) implements RegisterRequest {}
 
-    /** Timestamps of a range, holes included. */
+    /** Returns the timestamps of a range, including holes. */
     record Stamps(ChunkId chunk, long epoch, SectorRun range) implements RegisterRequest {}
 
-    /** Values with timestamps whatever the sealed epoch is; for sealers and healers only. */
+    /**
+     * Returns values and their timestamps regardless of the sealed epoch. Only for sealing and
+     * healing.
+     */
     record Fetch(ChunkId chunk, long epoch, SectorRun run) implements RegisterRequest {}
 
-    /** Keep fixes unseen until the INSTALL of this epoch; dropped at a higher promise. */
+    /** Stores fixes invisibly until the INSTALL of this epoch. A higher promise drops them. */
     record Stage(ChunkId chunk, long epoch, List<ValueRun> fixes) implements RegisterRequest {}
 
     /**
@@ -38,11 +41,12 @@ public sealed interface RegisterRequest {
             implements RegisterRequest {}
 
     /**
-     * Store the sectors whose present timestamp is older.
+     * Stores the sectors whose current timestamp is older.
      *
-     * @param payload the stored sectors of the run, or null to trim: a hole with this timestamp
-     * @param repair whether to replace a value with the same timestamp too. The sender has found
-     *     that the stored bytes fail their tag
+     * @param payload the stored sectors of the run, or null to trim, which leaves a hole with this
+     *     timestamp
+     * @param repair whether to replace a value with the same timestamp too, because the sender has
+     *     found that the stored bytes fail authentication
      */
     record Write(
             ChunkId chunk,
@@ -52,7 +56,7 @@ public sealed interface RegisterRequest {
             @Nullable Payload payload,
             boolean repair)
             implements RegisterRequest {
-        /** A write that is no repair. */
+        /** Creates an ordinary write, which is not a repair. */
         public Write(
                 ChunkId chunk,
                 long epoch,
@@ -63,7 +67,9 @@ public sealed interface RegisterRequest {
         }
     }
 
-    /** Values with timestamps; only from a replica sealed in this epoch. */
+    /**
+     * Returns values and their timestamps, but only from a replica that is sealed in this epoch.
+     */
     record Read(ChunkId chunk, long epoch, SectorRun run) implements RegisterRequest {}
 
     /** Confirm that no later epoch is promised. */

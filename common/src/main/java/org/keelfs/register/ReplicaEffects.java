@@ -15,13 +15,16 @@ public interface ReplicaEffects<R> {
      */
     long append(ReplicaRecord record);
 
-    /** Answers a request once the log is durable up to {@code position} (0: at once). */
+    /**
+     * Replies to a request once the log is durable up to {@code position}, or immediately if that
+     * is 0.
+     */
     void reply(R request, RegisterReply reply, long position);
 
     /**
-     * Answers a request with the {@link RegisterReply.Values} that the table holds of this run now,
-     * at this call, once the log is durable up to {@code position}. The driver fetches the bytes;
-     * if they turn out damaged it answers {@link RegisterReply.Refused} with DAMAGED instead.
+     * Replies with the {@link RegisterReply.Values} that the table holds for this run at the time
+     * of this call, once the log is durable up to {@code position}. The driver reads the bytes. If
+     * they turn out to be damaged, it replies {@link RegisterReply.Refused} with DAMAGED instead.
      */
     void replyValues(R request, ChunkId chunk, SectorRun run, long position);
 }

@@ -4,24 +4,29 @@ import java.util.List;
 import org.keelfs.model.ChunkId;
 
 /**
- * One entry of the node's log, all or nothing. A record carries the resulting state, not a
- * difference. So recovery replays the log without any decision. The order of the log decides which
- * version of a sector counts, never the timestamp.
+ * One atomic entry of a storage node's log. A record carries the resulting state rather than a
+ * difference, so that recovery can replay the log without making any decision. The order in the
+ * log, never the timestamp, determines which version of a sector is current.
  */
 public sealed interface ReplicaRecord {
     /**
-     * A promise, or a seal by hint: no sector changes, fixes staged for an epoch below the promise
-     * are dropped. With status DAMAGED all sectors and all staged fixes go; p stays (R12).
+     * A promise, or a seal by hint. No sector changes, and fixes staged for an epoch below the
+     * promise are dropped. With status DAMAGED, all sectors and staged fixes are removed, and the
+     * promised epoch remains (R12).
      */
     record State(ChunkId chunk, ReplicaState state) implements ReplicaRecord {}
 
     /**
-     * Sectors of a WRITE, already cut to those that win; later puts of one record replace earlier
-     * ones. Fixes staged for an epoch below the state's promise are dropped.
+     * Sectors of a WRITE, already reduced to those that replace the stored ones. Later values in
+     * one record replace earlier ones. Fixes staged for an epoch below the state's promise are
+     * dropped.
      */
     record Put(ChunkId chunk, ReplicaState state, List<ValueRun> values) implements ReplicaRecord {}
 
-    /** Fixes kept unseen for an INSTALL in this epoch; they add to those staged before for it. */
+    /**
+     * Fixes that stay invisible until an INSTALL in this epoch. They add to those already staged
+     * for it.
+     */
     record Stage(ChunkId chunk, ReplicaState state, long epoch, List<ValueRun> fixes)
             implements ReplicaRecord {}
 
@@ -36,10 +41,13 @@ public sealed interface ReplicaRecord {
     record Install(ChunkId chunk, ReplicaState state, List<ValueRun> fixes)
             implements ReplicaRecord {}
 
-    /** The chunk was given away: all sectors and staged fixes go, (id, p) stays. */
+    /**
+     * The chunk has left this node. All sectors and staged fixes are removed, and only the id and
+     * the promised epoch remain.
+     */
     record Tombstone(ChunkId chunk, ReplicaState state) implements ReplicaRecord {}
 
-    /** The chunk is forgotten with all it had. */
+    /** The chunk is deleted with all of its state. */
     record Drop(ChunkId chunk) implements ReplicaRecord {}
 
     /** The node's floor (R11) rises to this epoch. */

@@ -21,9 +21,11 @@ import org.keelfs.register.RegisterRequest.Write;
 import org.keelfs.register.ReplicaState.Status;
 
 /**
- * The storage node's side of every register: DESIGN, "Registers" and rules R11 and R12. Confined to
- * the thread that owns the table; it keeps nothing itself. Next: {@link ReplicaEffects}, which the
- * node's service carries out.
+ * The storage node's side of the replication protocol (DESIGN, "Registers", and rules R11 and R12).
+ * For each request it checks the replica's promised and sealed epochs in the {@link ReplicaTable},
+ * and decides what to log and what to reply. It emits these decisions as {@link ReplicaEffects},
+ * which the node's service carries out. It keeps no state itself, and is confined to the thread
+ * that owns the table.
  *
  * @param <R> the driver's token for one request
  */
@@ -38,7 +40,7 @@ public class ReplicaRegister<R> {
         this.table = table;
     }
 
-    /** Answers one request, now or later, exactly once. */
+    /** Handles one request. It gets exactly one reply, now or later. */
     public void onRequest(
             R token, RegisterRequest request, Membership membership, ReplicaEffects<R> out) {
         if (!membership.member()) {
@@ -65,8 +67,9 @@ public class ReplicaRegister<R> {
     }
 
     /**
-     * R12: whether this store may lack what its node acknowledged as a member of this set. Only a
-     * commit of the set ends that, so the metadata server knows which copy of a store votes.
+     * Returns whether this store may lack data that its node acknowledged as a member of this set
+     * (R12). Only a new commit of the set clears this state, so that the metadata server knows
+     * which copy of a store votes.
      */
     protected boolean isNonVoting(Membership membership) {
         return table.nonVoting().covers(membership.since());
@@ -103,11 +106,14 @@ public class ReplicaRegister<R> {
         }
     }
 
-    /* A copy of a frozen chunk begins with the contents of its origin, not with zeros. Each replica
-     * copies them from the origin on its own node, before it votes. It is then sealed in the copy's
-     * first epoch, which has no writes. So a replica that copies late never hides a write. If the
-     * node's origin is behind, the driver leaves the origin out, and the replica votes without the
-     * contents. The sealer never takes such votes for zeros (CopySeal). */
+    /*
+     * A copy of a frozen chunk begins with the contents of its origin, not with zeros. Each
+     * replica copies them from the origin on its own node, before it votes. It is then sealed in
+     * the copy's first epoch, which has no writes, so a replica that copies late never hides a
+     * write. If the node's replica of the origin is out of date, the driver leaves the origin out,
+     * and the replica votes without the contents. The sealer never interprets such votes as zeros
+     * (CopySeal).
+     */
 
     /**
      * Whether this replica still has to copy its origin. False once it has voted without the
@@ -122,9 +128,9 @@ public class ReplicaRegister<R> {
     }
 
     /**
-     * No vote yet, and no promise: a promise above the copy's first epoch would forbid the copying.
-     * A healer may bring the contents (STAMPS, FETCH, STAGE, INSTALL), from a replica that has
-     * them.
+     * Handles a request for a replica that has not copied its origin yet. It neither votes nor
+     * promises, because a promise above the copy's first epoch would forbid the copying. A healer
+     * may bring the contents (STAMPS, FETCH, STAGE, INSTALL) from a replica that has them.
      */
     private void onUncopied(
             R token, RegisterRequest request, ReplicaState state, ReplicaEffects<R> out) {
@@ -164,11 +170,12 @@ public class ReplicaRegister<R> {
     }
 
     /**
-     * Contents of the origin, taken from this node's replica of it: any number of STAGEs and then
-     * an INSTALL in the copy's created epoch. The floor does not matter: the request that wants the
-     * copy is above it.
+     * Applies one step of copying the origin from this node's own replica of it. The steps are any
+     * number of STAGEs and then an INSTALL, in the copy's creation epoch. The floor is not checked,
+     * because the request that triggered the copy is above it.
      *
-     * @param first whether this is the first step. At later steps an unknown copy was dropped
+     * @param first whether this is the first step. At a later step, an unknown chunk means that the
+     *     copy was dropped
      */
     public void onCopy(R token, RegisterRequest step, boolean first, ReplicaEffects<R> out) {
         var known = table.state(step.chunk());
@@ -184,10 +191,10 @@ public class ReplicaRegister<R> {
     }
 
     /**
-     * Values for a replica that is to become a member (R9). They are in place at once, without a
-     * promise and without a seal, so the replica has no vote. The INSTALL of the change of the set
+     * Stores values for a replica that is about to become a member (R9). They take effect at once,
+     * without a promise or a seal, so the replica has no vote. The INSTALL that changes the set
      * brings the rest. A tombstone keeps its promise, and an unknown chunk begins above the floor
-     * (R11): an old request may still come.
+     * (R11), because an old request may still arrive.
      *
      * @return false when this node has a replica of its own
      */
@@ -206,13 +213,13 @@ public class ReplicaRegister<R> {
     }
 
     /**
-     * Values that this member has read from the others, in an epoch that is recorded OPEN (R7).
-     * Each one replaces older sectors, as a late WRITE would. The replica promises the epoch, and
-     * keeps its seal. A later promise ends the catch-up, because a sealer relies on the digest in
-     * it. A damaged replica or a tombstone begins empty, and only in a later epoch than its
-     * promise: a majority was sealed without it (R12).
+     * Stores values that this member has read from the others, in an epoch that is recorded as OPEN
+     * (R7). Each value replaces older sectors, as a late WRITE would. The replica promises the
+     * epoch, and keeps its seal. A later promise stops the catch-up, because a sealer relies on the
+     * digest reported with it. A damaged replica or a tombstone begins empty, and only in a later
+     * epoch than its promise, because a majority was then sealed without it (R12).
      *
-     * @return false if the replica takes nothing in this epoch
+     * @return false if the replica accepts nothing in this epoch
      */
     public boolean onCatchUp(
             ChunkId chunk, long epoch, List<ValueRun> values, ReplicaEffects<R> out) {
@@ -250,11 +257,11 @@ public class ReplicaRegister<R> {
     }
 
     /**
-     * Bytes for damaged sectors of this replica, from another one. A value counts only where its
-     * very timestamp is in place: the same bytes belong to it everywhere. So no version changes,
-     * and neither promise nor seal matters.
+     * Repairs damaged sectors of this replica with data from another one. A value is used only
+     * where exactly its timestamp is stored, because a timestamp identifies the same bytes on every
+     * replica. No version changes, so neither the promise nor the seal matters.
      *
-     * @return the number of sectors that got their bytes back
+     * @return the number of repaired sectors
      */
     public int onRepair(ChunkId chunk, List<ValueRun> values, ReplicaEffects<R> out) {
         var state = table.state(chunk);
@@ -293,9 +300,10 @@ public class ReplicaRegister<R> {
     }
 
     /**
-     * Whether something newer than the operation's epoch is promised. The values' epochs do not
-     * matter. STAMPS and FETCH of epoch 0 are for a node that joins (R9). Its copy has no vote, so
-     * any epoch will do. Otherwise mounts that take turns with a chunk would end each copy.
+     * Returns whether an epoch later than the operation's is promised. The epochs of the values do
+     * not matter. STAMPS and FETCH with epoch 0 are exempt: they fill a joining node (R9), whose
+     * copy has no vote, so any epoch will do. Otherwise, mounts that take turns with a chunk would
+     * abort every such copy.
      */
     protected boolean fenced(RegisterRequest request, ReplicaState state) {
         boolean fills =
@@ -303,7 +311,10 @@ public class ReplicaRegister<R> {
         return request.epoch() < state.promised() && !fills;
     }
 
-    /** R11: unknown means never had, unless the epoch is not above the floor. */
+    /**
+     * Handles a request for an unknown chunk. By R11 the node never had the chunk, unless the
+     * request's epoch is at or below the floor.
+     */
     private void onUnknown(
             R token, RegisterRequest request, Membership membership, ReplicaEffects<R> out) {
         if (request.epoch() <= table.floor()) {
@@ -318,8 +329,9 @@ public class ReplicaRegister<R> {
     }
 
     /**
-     * R11 and R12: a tombstone or a damaged copy has no vote and takes only an INSTALL of a later
-     * epoch, with what was staged for it; its promise does not move before that.
+     * Handles a request for a tombstone or a damaged replica (R11, R12). These have no vote, and
+     * accept only an INSTALL of a later epoch and the fixes staged for it. Their promise does not
+     * change before that.
      */
     private void onUnusable(
             R token, RegisterRequest request, ReplicaState state, ReplicaEffects<R> out) {
@@ -337,7 +349,10 @@ public class ReplicaRegister<R> {
         }
     }
 
-    /** The request's epoch is not below p; p rises to it, durably before the reply. */
+    /**
+     * Serves a request whose epoch is not below the promised one. The promise is raised to that
+     * epoch, and is durable before the reply.
+     */
     private void answer(
             R token, RegisterRequest request, ReplicaState state, ReplicaEffects<R> out) {
         switch (request) {
@@ -485,7 +500,10 @@ public class ReplicaRegister<R> {
         out.reply(token, new RegisterReply.Unsealed(state.sealed()), table.sealPosition(chunk));
     }
 
-    /** Makes p at least the epoch; the table's positions show it from now on. */
+    /**
+     * Raises the promise to at least this epoch. The table's log positions reflect that from now
+     * on.
+     */
     private void raise(ChunkId chunk, long epoch, ReplicaState state, ReplicaEffects<R> out) {
         if (epoch > state.promised()) {
             append(new ReplicaRecord.State(chunk, state.promising(epoch)), out);
@@ -503,10 +521,10 @@ public class ReplicaRegister<R> {
     }
 
     /**
-     * Forgets a chunk, or gives it away (R11).
+     * Deletes a chunk, or leaves a tombstone for a chunk that has moved away (R11).
      *
-     * @param fencedEpoch for a tombstone the epoch of the commit that moved the chunk away; for a
-     *     deletion the epoch of the fence, 0 when nobody could reach the chunk any more
+     * @param fencedEpoch for a tombstone, the epoch of the commit that moved the chunk away; for a
+     *     deletion, the epoch of the fence, or 0 if nobody could access the chunk any more
      */
     public DropOutcome onDrop(
             ChunkId chunk, long fencedEpoch, boolean tombstone, ReplicaEffects<R> out) {
@@ -559,7 +577,7 @@ public class ReplicaRegister<R> {
 
     /** Computes the digest and the allocation that some fixes would give. */
     private static final class FixPreview {
-        /** Stands in {@link #laid} for a fix that removes; no value has it. */
+        /** Marks a removal in {@link #laid}. No real value has this timestamp. */
         private static final Timestamp REMOVED = new Timestamp(0, 0, 1);
 
         private final ReplicaTable table;

@@ -13,18 +13,22 @@ public record ReplicaState(Status status, long promised, long sealed, Digest dig
     public enum Status {
         /** A working copy. */
         LIVE,
-        /** Given away (R11): answers STALE to all but an INSTALL of a later epoch. */
+        /**
+         * The chunk has left this node (R11). Everything but an INSTALL of a later epoch gets
+         * STALE.
+         */
         TOMBSTONE,
         /**
-         * Lost acknowledged data (R12): answers nothing, takes only an INSTALL of a later epoch.
+         * The replica has lost acknowledged data (R12). It serves nothing, and accepts only an
+         * INSTALL of a later epoch.
          */
         DAMAGED
     }
 
-    /** Of a chunk that this node never had. */
+    /** The state of a chunk that this node never had. */
     static final ReplicaState UNKNOWN = new ReplicaState(Status.LIVE, 0, 0, Digest.EMPTY);
 
-    /** With p raised to this epoch, if it is lower. */
+    /** Returns this state with the promise raised to at least this epoch. */
     ReplicaState promising(long epoch) {
         return epoch > promised ? new ReplicaState(status, epoch, sealed, digest) : this;
     }

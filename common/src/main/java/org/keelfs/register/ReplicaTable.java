@@ -6,15 +6,18 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.SectorRun;
 
 /**
- * The replica's state as its state machine sees it: everything appended so far, durable or not. The
- * store implements it over its index, the simulator in memory. Positions are those of the log: a
- * thing is durable once the log is durable up to its position.
+ * The state of a node's replicas as the state machine sees it, including everything appended so
+ * far, whether durable or not. The store implements it over its index, and the simulator in memory.
+ * Positions refer to the log: a change is durable once the log is durable up to its position.
  */
 public interface ReplicaTable {
     /** State of a chunk; null when the node never had it or forgot it. */
     @Nullable ReplicaState state(ChunkId chunk);
 
-    /** Highest epoch of a fenced deletion (R11), 0 at first. */
+    /**
+     * Returns the floor, which is the highest epoch of a fenced deletion (R11), or 0 initially.
+     * Requests for unknown chunks are refused up to this epoch.
+     */
     long floor();
 
     /** The chunks for which this node has no vote (R12), even those that it does not have. */
@@ -40,8 +43,9 @@ public interface ReplicaTable {
     }
 
     /**
-     * Whether the bytes of some sector in this run are known to be unreadable while its timestamp
-     * still stands (a checksum failed). Such a sector takes a WRITE of that very timestamp again.
+     * Returns whether the bytes of some sector in this run are known to be unreadable because a
+     * checksum failed, while its timestamp is still recorded. Such a sector accepts another WRITE
+     * with the same timestamp.
      */
     default boolean damaged(ChunkId chunk, SectorRun run) {
         return false;

@@ -6,8 +6,8 @@ import java.util.TreeSet;
 import org.keelfs.model.NodeId;
 
 /**
- * Requests of one round that wait for an answer, and when to send each again. Confined to its
- * round.
+ * Tracks the requests of one round that are waiting for a reply, and when to resend each. Confined
+ * to its round.
  */
 public final class RequestTable {
     private final RoundTimes times;
@@ -40,7 +40,7 @@ public final class RequestTable {
         return waiting.removeIf(w -> w.node.equals(node) && w.request.equals(request));
     }
 
-    /** Whether an answer of this node is waited for. */
+    /** Returns whether a reply from this node is outstanding. */
     public boolean waitsFor(NodeId node) {
         return waiting.stream().anyMatch(w -> w.node.equals(node));
     }
@@ -57,7 +57,7 @@ public final class RequestTable {
         return found;
     }
 
-    /** Repeats the requests that are due. Returns the nodes that did not answer in time. */
+    /** Resends the requests that are due. Returns the nodes that did not reply in time. */
     public List<NodeId> resend(long nowNs, RoundEffects<?> out) {
         var silent = new ArrayList<NodeId>();
         for (Waiting w : waiting) {
@@ -70,7 +70,7 @@ public final class RequestTable {
         return silent;
     }
 
-    /** Waits for nothing any more. */
+    /** Forgets all outstanding requests. */
     public void clear() {
         waiting.clear();
     }
@@ -93,7 +93,7 @@ public final class RequestTable {
         return next;
     }
 
-    /** Nodes that are waited for, ascending. */
+    /** Returns the nodes whose replies are outstanding, in ascending order. */
     public List<NodeId> silent() {
         var nodes = new TreeSet<NodeId>();
         waiting.forEach(w -> nodes.add(w.node));

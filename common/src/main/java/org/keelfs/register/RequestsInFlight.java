@@ -6,17 +6,20 @@ import java.util.function.Predicate;
 import org.keelfs.model.NodeId;
 
 /**
- * The state of one round in a driver over TCP: the requests that are on their way, and the round's
- * own time. Each request ends with an answer or a failure, so a second copy could only wait behind
- * the first. The round's time stands still while one of these requests waits for a slow link.
- * Confined to its round's thread or lock.
+ * Adapts a round's retries and timeouts to a driver that uses TCP. There, every request ends with a
+ * reply or a failure, so a duplicate could only queue behind the original; this class tracks the
+ * requests in flight to suppress duplicates. It also keeps the round's own clock, which stands
+ * still while one of these requests waits for a slow link. Confined to its round's thread or lock.
  */
 public final class RequestsInFlight {
-    /** The steps of four whole chunks. A lying node cannot prolong a round for ever. */
+    /**
+     * The number of steps for four whole chunks. The limit prevents a malicious node from
+     * prolonging a round indefinitely.
+     */
     private static final int STAGED_STEPS_MAX = 512;
 
     private record Sent(NodeId node, RegisterRequest request) {
-        @SuppressWarnings("ReferenceEquality") // An equal request may be a new question.
+        @SuppressWarnings("ReferenceEquality") // An equal request may be a new, separate one.
         boolean is(NodeId otherNode, RegisterRequest other) {
             return request == other && node.equals(otherNode);
         }
@@ -30,7 +33,7 @@ public final class RequestsInFlight {
 
     private int stagedSteps;
 
-    /** Notes a request. Returns false if it is on its way already, and must not be sent. */
+    /** Records a request. Returns false if it is already in flight, and must not be sent. */
     public boolean add(NodeId node, RegisterRequest request) {
         for (Sent each : sent) {
             if (each.is(node, request)) {
@@ -41,14 +44,14 @@ public final class RequestsInFlight {
         return true;
     }
 
-    /** The request is answered or has failed. */
+    /** Removes a request that got a reply or has failed. */
     public void remove(NodeId node, RegisterRequest request) {
         sent.removeIf(each -> each.is(node, request));
     }
 
     /**
-     * Notes a reply. A STAGED puts the round's time back to that of the first one, so that only
-     * time without progress counts.
+     * Records a reply. A STAGED resets the round's clock to the time of the first STAGED, so that
+     * only time without progress is charged against the deadline.
      *
      * @return whether the reply is such progress
      */
@@ -75,9 +78,10 @@ public final class RequestsInFlight {
     }
 
     /**
-     * Gives the round its tick, or keeps its time at its next deadline.
+     * Ticks the round, or holds its clock at its next deadline while a slow transfer is in
+     * progress.
      *
-     * @param transferring whether a slow transfer to or from this node is going on
+     * @param transferring whether a slow transfer to or from this node is in progress
      * @return false if the round waits for such a transfer, and got no tick
      */
     public <O> boolean tick(

@@ -3,9 +3,10 @@ package org.keelfs.register;
 import org.keelfs.model.NodeId;
 
 /**
- * One exchange with a replica set as a state machine: it sends, waits, sends again, and finishes
- * exactly once. Confined to the thread or lock of its chunk. Times are monotonic nanoseconds given
- * by the driver.
+ * A state machine for one operation on a replica set. It sends requests, waits, resends them, and
+ * finishes exactly once. It performs no I/O itself: a driver delivers replies, failures and ticks,
+ * and carries out its {@link RoundEffects}. Confined to the thread or lock of its chunk. Times are
+ * monotonic nanoseconds given by the driver.
  *
  * @param <O> its outcome
  */
@@ -14,7 +15,7 @@ public interface Round<O> {
     void start(long nowNs, RoundEffects<O> out);
 
     /**
-     * A replica answered.
+     * Handles a replica's reply.
      *
      * @param request the same object that the round sent
      */
@@ -26,12 +27,12 @@ public interface Round<O> {
             RoundEffects<O> out);
 
     /**
-     * No answer to this request will come (connection lost, time over); the round asks again by
-     * itself.
+     * Handles a request that will get no reply, because the connection was lost or it timed out.
+     * The round retries by itself.
      */
     void onFailure(NodeId from, RegisterRequest request, long nowNs, RoundEffects<O> out);
 
-    /** Time passed; call it at {@link #nextDeadlineNs()} or later. */
+    /** Handles the passage of time. Call it at {@link #nextDeadlineNs()} or later. */
     void onTick(long nowNs, RoundEffects<O> out);
 
     /** When {@link #onTick} is due; {@link Long#MAX_VALUE} when nothing waits for time. */

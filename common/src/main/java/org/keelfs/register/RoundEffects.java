@@ -8,12 +8,17 @@ import org.keelfs.model.NodeId;
  * @param <O> the round's outcome
  */
 public interface RoundEffects<O> {
-    /** Sends a request; its answer or failure comes back with the very same request. */
+    /** Sends a request. Its reply or failure is delivered with the very same request object. */
     void send(NodeId to, RegisterRequest request);
 
-    /** The round will not send the values in the answer to this very FETCH again. */
+    /**
+     * Tells the driver that the round no longer needs to send the values in the reply to this very
+     * FETCH.
+     */
     default void release(RegisterRequest fetch) {}
 
-    /** The round is over. Called once; a late answer may still be given to the round. */
+    /**
+     * Reports the outcome of the round. Called once; a late reply may still be passed to the round.
+     */
     void finish(O outcome);
 }

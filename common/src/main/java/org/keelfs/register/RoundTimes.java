@@ -5,12 +5,15 @@ import org.keelfs.base.Invariant;
 /**
  * Time limits of a round.
  *
- * @param attemptNs how long a replica may be silent before it is asked again (and a read asks
- *     another)
+ * @param attemptNs how long to wait for a replica's reply before the request is resent (and a read
+ *     tries another replica)
  * @param deadlineNs moment at which the round gives up
  */
 public record RoundTimes(long attemptNs, long deadlineNs) {
-    /** A request that failed at once is sent again after this part of an attempt: no busy loop. */
+    /**
+     * A request that failed immediately is resent after this fraction of an attempt, to avoid a
+     * busy loop.
+     */
     private static final int RETRIES_PER_ATTEMPT = 8;
 
     public RoundTimes {

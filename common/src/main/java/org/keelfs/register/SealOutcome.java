@@ -7,10 +7,10 @@ import org.keelfs.model.NodeId;
 public sealed interface SealOutcome
         permits SealOutcome.Sealed, SealOutcome.SealedByAnother, StaleEpoch, QuorumLost {
     /**
-     * The chunk is OPEN in the epoch: report it.
+     * The chunk is OPEN in the epoch, which the caller must report.
      *
      * @param sealed replicas known to be sealed in it, a majority, ascending
-     * @param digest of what all of them hold, before any write of this epoch
+     * @param digest digest of what all of them hold, before any write of this epoch
      */
     record Sealed(long epoch, List<NodeId> sealed, Digest digest) implements SealOutcome {}
 

@@ -8,10 +8,10 @@ import org.keelfs.model.ReplicaSet;
 /**
  * The chunk, replicas and time limits of one seal.
  *
- * @param grant its set is the new one if the replica set changes (R9)
- * @param voters the set in effect, a majority of which promises
- * @param whole members that have to be sealed beyond a majority, to heal them
- * @param hint of the last writer (R4), or null
+ * @param grant the chunk and epoch; if the replica set is changing, it names the new set (R9)
+ * @param voters the current replica set, a majority of which must promise
+ * @param whole members that have to be sealed in addition to a majority, in order to heal them
+ * @param hint the last writer's hint (R4), or null
  */
 public record SealPlan(
         ChunkGrant grant,

@@ -12,10 +12,14 @@ import org.keelfs.register.FixTransfer.Result;
 import org.keelfs.register.RegisterReply.Reason;
 
 /**
- * The seal of a chunk in an epoch, run by its one sealer (DESIGN, "Registers", and R3). A majority
- * promises. Of these replicas, those that were sealed last decide the contents T. The round
- * INSTALLs T until a majority is sealed in the epoch. Confined to its chunk's thread or lock. Never
- * start a second round for the same chunk and epoch.
+ * Seals a chunk, that is, makes its replicas agree on the contents at the start of an epoch
+ * (DESIGN, "Registers", and R3). Replicas can differ because a write need not have reached all of
+ * them. First, a majority promises to refuse older epochs. Among these replicas, those that were
+ * sealed most recently determine the contents, called T. The round then INSTALLs T until a majority
+ * is sealed in the epoch.
+ *
+ * <p>An epoch has a single sealer: never start a second round for the same chunk and epoch.
+ * Confined to its chunk's thread or lock.
  */
 public class SealRound extends AskingRound<SealOutcome> {
     /* 1. PROMISE to all voters.
@@ -30,7 +34,10 @@ public class SealRound extends AskingRound<SealOutcome> {
     private final ChunkGrant grant;
     private final ReplicaSet voters;
 
-    /** Members that have to be sealed, beyond a majority: all that are not in the set in effect. */
+    /**
+     * Members that have to be sealed in addition to a majority, including all that are not in the
+     * current set.
+     */
     private final List<NodeId> joining;
 
     private final @Nullable Hint hint;
@@ -187,10 +194,10 @@ public class SealRound extends AskingRound<SealOutcome> {
     }
 
     /**
-     * No reader and no host of a shared device catches a replica up (R8). So a replica that is only
-     * late would have no vote until the metadata server draws another epoch, and a copy could not
-     * begin with its sectors. The round does not wait for the answer: a replica with other contents
-     * refuses this INSTALL.
+     * Seals replicas that are merely late. Neither readers nor the hosts of a shared device catch a
+     * replica up (R8), so a late replica would have no vote until the metadata server allocates
+     * another epoch, and a copy could not begin with its sectors. The round does not wait for the
+     * reply, because a replica with other contents refuses this INSTALL.
      */
     private void installAtLateReplicas(Digest wanted, RoundEffects<SealOutcome> out) {
         var install = new RegisterRequest.Install(grant.chunk(), grant.epoch(), List.of(), wanted);
@@ -223,7 +230,7 @@ public class SealRound extends AskingRound<SealOutcome> {
         }
     }
 
-    /** Step 2. */
+    /** Step 2: determines the contents T from the promises. */
     private void decideContents(long nowNs, RoundEffects<SealOutcome> out) {
         var quorum = quorum();
         if (!suffices(quorum)) {
@@ -266,13 +273,13 @@ public class SealRound extends AskingRound<SealOutcome> {
     }
 
     /**
-     * Of replicas that differ, those that are provably right: a majority that agrees, or else those
-     * with the digest of the hint. Null while another promise may come.
+     * Among replicas that differ, returns those that are provably right: a majority that agrees, or
+     * else those with the digest of the hint. Returns null while another promise may still arrive.
      */
     private @Nullable List<NodeId> witnesses(List<NodeId> quorum) {
         for (NodeId node : quorum) {
             var agreeing = having(digestOf(node), quorum);
-            // Replicas that have nothing witness nothing.
+            // Agreement among empty replicas proves nothing.
             if (suffices(agreeing) && !digestOf(node).equals(Digest.EMPTY)) {
                 return agreeing;
             }
@@ -292,7 +299,7 @@ public class SealRound extends AskingRound<SealOutcome> {
         return promised.size() >= voters.majority();
     }
 
-    /** The replicas that promised. Silent ones are left out if a majority remains. */
+    /** Returns the replicas that promised. Unresponsive ones are left out if a majority remains. */
     private List<NodeId> quorum() {
         var promised = new ArrayList<NodeId>();
         var speaking = new ArrayList<NodeId>();
@@ -320,7 +327,7 @@ public class SealRound extends AskingRound<SealOutcome> {
     private void collectResults(RoundEffects<SealOutcome> out) {
         for (NodeId node : joining) {
             if (peer(node).transfer instanceof FixTransfer transfer && transfer.isTargetFull()) {
-                // Programs wait for this seal, and can do without the node.
+                // Applications are waiting for this seal, and can do without the node.
                 finish(new QuorumLost(List.of(node)), out);
             }
         }
@@ -354,7 +361,7 @@ public class SealRound extends AskingRound<SealOutcome> {
         }
     }
 
-    /** Step 3. */
+    /** Step 3: brings the members to the contents T. */
     private void installEverywhere(Digest wanted, long nowNs, RoundEffects<SealOutcome> out) {
         int equal = 0;
         for (NodeId node : grant.set().nodes()) {
@@ -508,7 +515,9 @@ public class SealRound extends AskingRound<SealOutcome> {
         return peer;
     }
 
-    /** The last epoch in which a node that has promised was sealed; 0: none. */
+    /**
+     * Returns the last epoch in which a node that has promised was sealed, or 0 if it never was.
+     */
     final long sealedOf(NodeId node) {
         var promise = peer(node).promise;
         Invariant.check(promise != null, "%s promised", node);

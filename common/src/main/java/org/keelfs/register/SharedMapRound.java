@@ -5,9 +5,9 @@ import org.keelfs.model.NodeId;
 import org.keelfs.model.SectorRun;
 
 /**
- * Finds the sectors of a chunk in SHARED mode that may hold data (R8). It imposes nothing, so a
- * sector counts as a hole only if no replica of a majority has bytes. Confined to its chunk's
- * thread or lock.
+ * Finds the sectors of a chunk in SHARED mode that may hold data (R8). It writes nothing back to
+ * the replicas, so it treats a sector as a hole only if no replica of a majority has data for it.
+ * Confined to its chunk's thread or lock.
  */
 public final class SharedMapRound extends AskingRound<ReadOutcome> {
     private final ChunkSession session;

@@ -12,13 +12,20 @@ import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SectorRun;
 import org.keelfs.register.RegisterReply.Reason;
 
-/** A read in SHARED mode (R8). Confined to its chunk's thread or lock. */
+/**
+ * Reads a run of sectors in SHARED mode (R8), where several hosts may write concurrently. It
+ * collects timestamps from a majority, and makes sure that the newest values are stored at a
+ * majority before it returns them. Confined to its chunk's thread or lock.
+ */
 public final class SharedReadRound extends AskingRound<ReadOutcome> {
-    /* The read of multi-writer ABD [1] with one saving: one replica sends bytes, the others only timestamps. If all of a
-     * majority agree, the value is already on a majority and need not be imposed; else the greatest is, with its original
-     * timestamp, before we answer. Answering first would let a later read see an older value. Only replicas sealed in the
-     * epoch count.       [1] Lynch, Shvartsman: Robust emulation of shared memory using dynamic quorum-acknowledged
-     * broadcasts */
+    /*
+     * This is the read of multi-writer ABD [1] with one saving: one replica sends data, the others
+     * only timestamps. If a whole majority agrees, the value is already on a majority and need not
+     * be written back. Otherwise the greatest value is written back, with its original timestamp,
+     * before the round returns it. Returning it first would let a later read see an older value.
+     * Only replicas sealed in the epoch are counted. [1] Lynch, Shvartsman: Robust emulation of
+     * shared memory using dynamic quorum-acknowledged broadcasts
+     */
     private final ChunkSession session;
     private final ChunkGrant grant;
     private final ReplicaSet set;
@@ -36,8 +43,10 @@ public final class SharedReadRound extends AskingRound<ReadOutcome> {
     private @Nullable NodeId readFrom;
 
     /**
-     * @param order replicas to ask for bytes, nearest first; all of the set
-     * @param isAuthentic checks the tags of a value. Wrong bytes must never be imposed
+     * @param order all replicas of the set, in the order in which to ask them for data, nearest
+     *     first
+     * @param isAuthentic checks the tags of a value, because corrupt data must never be written
+     *     back
      */
     public SharedReadRound(
             ChunkSession session,
@@ -134,7 +143,7 @@ public final class SharedReadRound extends AskingRound<ReadOutcome> {
         }
     }
 
-    /** Takes the next steps that the answers so far allow. */
+    /** Takes the next steps that the replies so far allow. */
     private void advance(long nowNs, RoundEffects<ReadOutcome> out) {
         if (isFinished() || known.size() < set.majority()) {
             return;
@@ -181,7 +190,8 @@ public final class SharedReadRound extends AskingRound<ReadOutcome> {
     }
 
     /**
-     * Any majority will do. So a version that only damaged replicas have need not block the read.
+     * Handles a sector whose newest data is still missing. Any majority will do, so a version that
+     * only damaged replicas have need not block the read.
      */
     private void onLacking(
             int sector, StampMap greatest, long nowNs, RoundEffects<ReadOutcome> out) {

@@ -9,9 +9,10 @@ import org.keelfs.model.SectorRun;
 import org.keelfs.register.RegisterReply.Reason;
 
 /**
- * A write in SHARED mode (R8), of multi-writer ABD: timestamps from a majority, then the value at a
- * majority with a counter above any seen and any of this session's own. Only replicas sealed in the
- * epoch count. Confined to its chunk's thread or lock.
+ * Writes a run of sectors in SHARED mode (R8), with the two phases of the multi-writer ABD
+ * algorithm. The round first collects timestamps from a majority. It then stores the value at a
+ * majority, with a counter above all that it has seen and all of this session's own. Only replicas
+ * sealed in the epoch are counted. Confined to its chunk's thread or lock.
  */
 public final class SharedWriteRound extends AskingRound<WriteOutcome> {
     private final ChunkSession session;
@@ -27,7 +28,7 @@ public final class SharedWriteRound extends AskingRound<WriteOutcome> {
     private RegisterRequest.@Nullable Write write;
     private @Nullable Integer allocatedDelta;
 
-    /** A new value. */
+    /** Creates a round that writes a new value. */
     public SharedWriteRound(
             ChunkSession session, SectorRun run, PayloadSource payload, RoundTimes times) {
         super(times);
@@ -43,9 +44,9 @@ public final class SharedWriteRound extends AskingRound<WriteOutcome> {
     }
 
     /**
-     * The second phase once more, for a value whose outcome is unknown (R6). The epoch may be a
-     * later one, and the chunk a copy. Timestamp and bytes stay: a read may have seen the value
-     * already.
+     * Creates a round that repeats the second phase, for a value whose outcome is unknown (R6). The
+     * epoch may be a later one, and the chunk a copy. The timestamp and data stay the same, because
+     * a read may already have seen the value.
      */
     public static SharedWriteRound repeating(
             ChunkSession session, ValueRun sent, RoundTimes times) {
@@ -61,7 +62,10 @@ public final class SharedWriteRound extends AskingRound<WriteOutcome> {
         return round;
     }
 
-    /** The value of the second phase. Null: it has not begun, so the round has changed nothing. */
+    /**
+     * Returns the value of the second phase, or null if that phase has not begun and the round has
+     * therefore changed nothing.
+     */
     public @Nullable ValueRun sent() {
         return write == null ? null : new ValueRun(run, write.timestamp(), write.payload());
     }
@@ -142,7 +146,7 @@ public final class SharedWriteRound extends AskingRound<WriteOutcome> {
             NodeId from, RegisterRequest request, int delta, RoundEffects<WriteOutcome> out) {
         if (requests().take(from, request)
                 && (allocatedDelta == null || Math.abs(delta) > Math.abs(allocatedDelta))) {
-            allocatedDelta = delta; // a node answers 0 to a repeated WRITE
+            allocatedDelta = delta; // a node replies 0 to a repeated WRITE
         }
         stored.add(from);
         var written = write;

@@ -10,13 +10,13 @@ import org.keelfs.model.SectorRun;
 import org.keelfs.model.Timestamp;
 
 /**
- * Timestamps of the sectors of one chunk, by run: disjoint, ascending, neighbours of equal
- * timestamp merged. Confined to the state machine that owns it.
+ * Maps the sectors of one chunk to their timestamps. The map consists of disjoint, ascending runs,
+ * and merges adjacent runs with equal timestamps. Confined to the state machine that owns it.
  */
 public final class StampMap {
     private final TreeMap<Integer, StampRun> runs = new TreeMap<>();
 
-    /** With the given runs, put in their order. */
+    /** Creates a map by putting the given runs in order. */
     public static StampMap of(Collection<StampRun> stamps) {
         var map = new StampMap();
         stamps.forEach(stamp -> map.put(stamp.run(), stamp.timestamp(), stamp.hole()));
@@ -48,7 +48,7 @@ public final class StampMap {
         return runs.values();
     }
 
-    /** Replaces what is there. Timestamp zero removes. */
+    /** Sets the timestamp of a run, replacing any previous one. Timestamp zero removes the run. */
     public void put(SectorRun run, Timestamp timestamp, boolean hole) {
         remove(run);
         if (timestamp.equals(Timestamp.ZERO)) {
@@ -133,12 +133,12 @@ public final class StampMap {
         return found;
     }
 
-    /** The same with the gaps, which have timestamp zero: all of the range. */
+    /** Returns runs that cover the whole range, with timestamp zero for the gaps. */
     public List<StampRun> cover(SectorRun range) {
         return cover(range, within(range));
     }
 
-    /** Fills the gaps between stamps that are ascending and inside the range. */
+    /** Fills the gaps between runs that are ascending and inside the range. */
     public static List<StampRun> cover(SectorRun range, List<StampRun> stamps) {
         var all = new ArrayList<StampRun>(2 * stamps.size() + 1);
         int at = range.first();
@@ -187,7 +187,7 @@ public final class StampMap {
         }
     }
 
-    /** Disjoint and ascending. */
+    /** Checks that the runs are disjoint and ascending. */
     public void invariants() {
         int end = 0;
         for (StampRun stamp : runs.values()) {

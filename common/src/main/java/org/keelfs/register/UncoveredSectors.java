@@ -4,8 +4,9 @@ import java.util.BitSet;
 import org.keelfs.model.SectorRun;
 
 /**
- * The sectors of a run that come from the pack below a chunk: those without a timestamp at the
- * replicas. A hole has a timestamp, so it hides the pack. Confined to one thread.
+ * Determines which sectors of a run must be read from the pack (the erasure-coded contents) that a
+ * chunk overlays. These are the sectors without a timestamp at the replicas. A hole has a
+ * timestamp, so it hides the pack. Confined to one thread.
  */
 public class UncoveredSectors {
     private final BitSet sectors = new BitSet();
@@ -14,12 +15,12 @@ public class UncoveredSectors {
         sectors.set(run.first(), run.end());
     }
 
-    /** The replicas have bytes or a hole here. */
+    /** Excludes sectors for which the replicas have data or a hole. */
     public void cover(StampRun written) {
         sectors.clear(written.run().first(), written.run().end());
     }
 
-    /** The same for a value that was read. */
+    /** Excludes the sectors of a value that was read from the replicas. */
     public final void cover(ValueRun value) {
         cover(new StampRun(value.run(), value.timestamp(), value.isHole()));
     }

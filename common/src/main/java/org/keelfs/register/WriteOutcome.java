@@ -8,11 +8,11 @@ import org.keelfs.model.Timestamp;
 public sealed interface WriteOutcome
         permits WriteOutcome.Stored, WriteOutcome.NoSpace, StaleEpoch, QuorumLost {
     /**
-     * Durable at a majority.
+     * The write is durable at a majority.
      *
      * @param acknowledged replicas that have it, ascending
-     * @param missing the others, which may still answer
-     * @param allocatedDelta change in sectors of the chunk that hold data
+     * @param missing the others, which may still reply
+     * @param allocatedDelta change in the number of the chunk's sectors that hold data
      */
     record Stored(
             Timestamp timestamp,

@@ -13,9 +13,10 @@ import org.keelfs.model.Timestamp;
 import org.keelfs.register.RegisterReply.Reason;
 
 /**
- * A write under a WRITE lease (R5): one round to all replicas, stored at a majority of OK. Confined
- * to its chunk's thread or lock. Pass late answers to a finished round too: they tell the session
- * which replicas have the run.
+ * Writes a run of sectors under a WRITE lease (R5). The write is sent to all replicas in a single
+ * phase, and is stored once a majority has replied OK. Pass late replies to a finished round too,
+ * because they tell the session which replicas have the run. Confined to its chunk's thread or
+ * lock.
  */
 public class WriteRound extends AskingRound<WriteOutcome> {
     private final ChunkSession session;
@@ -28,7 +29,8 @@ public class WriteRound extends AskingRound<WriteOutcome> {
 
     /**
      * The replicas that had all earlier writes of the run, and were asked only once. Their count of
-     * new sectors is the chunk's. One that missed a write would count that write again.
+     * newly allocated sectors is exact for the chunk, whereas a replica that missed a write would
+     * count that write again.
      */
     private final List<NodeId> exact = new ArrayList<>();
 
@@ -61,7 +63,7 @@ public class WriteRound extends AskingRound<WriteOutcome> {
         this.full = new QuorumCount(set);
     }
 
-    /** The request that goes to every replica; the same for ever (R6). */
+    /** Returns the request that goes to every replica. It never changes (R6). */
     public RegisterRequest.Write request() {
         return write;
     }
@@ -81,7 +83,7 @@ public class WriteRound extends AskingRound<WriteOutcome> {
 
     /**
      * Repeats a write that ended without {@code Stored}. Only replicas without an acknowledgement
-     * are asked (R6). Finishes at once if late answers have made a majority.
+     * are asked (R6). Finishes at once if late replies have completed a majority.
      */
     public void resume(RoundTimes times, long nowNs, RoundEffects<WriteOutcome> out) {
         Invariant.check(isFinished() && !reported, "only what is in doubt is sent again");
@@ -141,7 +143,10 @@ public class WriteRound extends AskingRound<WriteOutcome> {
         }
     }
 
-    /** Among answers of one kind the greatest counts: a node answers 0 to a repeated WRITE. */
+    /**
+     * Updates the allocation delta. An exact reply takes precedence. Among replies of the same kind
+     * the greatest is used, because a node replies 0 to a repeated WRITE.
+     */
     private void count(int delta, boolean isExact) {
         if (isExact == isDeltaExact ? Math.abs(delta) > Math.abs(allocatedDelta) : isExact) {
             allocatedDelta = delta;

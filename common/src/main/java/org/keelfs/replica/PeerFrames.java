@@ -27,22 +27,26 @@ import org.keelfs.wire.proto.NodeProto.SectorBatchReply;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
 
 /**
- * Register requests of all moves from this server to one peer. Requests that wait together share a
- * frame, and so one sync of the peer. A request never waits for company: it waits only while
- * earlier frames are in flight. Thread-safe.
+ * Batches the register requests that all chunk moves on this server send to one peer. Requests that
+ * are queued together share a frame, and therefore one sync at the peer. A request is never delayed
+ * just to fill a batch: it waits only while earlier frames are in flight. Thread-safe.
  */
 public final class PeerFrames {
     /** Frames in flight in each lane: the peer syncs one while the next one travels. */
     static final int FRAMES_MAX = 2;
 
-    /** Operations of one frame. The peer's event loop serves no program while it runs them. */
+    /**
+     * Maximum operations of one frame. The peer's event loop serves no application while it runs
+     * them.
+     */
     static final int OPERATIONS_MAX = 64;
 
     /** Values that one frame asks for, as much as one piece of a large copy. */
     static final int FRAME_VALUE_BYTES_MAX = 128 * Payload.STORED_SECTOR_BYTES;
 
     /**
-     * Requests that wait in a lane. Finished seals leave theirs behind while the peer is silent.
+     * Maximum number of requests queued in a lane. While the peer is unresponsive, finished seals
+     * leave their requests in the queue.
      */
     static final int WAITING_MAX = 4 * MessageLimits.SMALL_MOVES_MAX;
 
@@ -52,18 +56,21 @@ public final class PeerFrames {
 
     private final RpcClient client;
 
-    /** Copies read the peer's disk. Programs wait for seals, so seals do not wait behind copies. */
+    /**
+     * The lane for copies, which read the peer's disk. Seals have their own lane, because
+     * applications wait for them.
+     */
     private final Lane copies = new Lane();
 
     private final Lane seals = new Lane();
 
     /**
-     * The peer's answer to one request. The receiver releases it.
+     * The peer's reply to one request. The receiver must release it.
      *
-     * @param memory one count of the bytes of its values
+     * @param memory one reference to the buffer that holds its values
      */
     public record PeerAnswer(RegisterReply reply, PayloadBuffer memory) {
-        /** Gives the bytes back. */
+        /** Releases the buffer. */
         public void release() {
             memory.release();
         }
@@ -126,7 +133,7 @@ public final class PeerFrames {
         }
     }
 
-    /** Whether the peer has not answered at all. */
+    /** Returns whether the peer has not responded at all. */
     private static boolean isSilence(@Nullable Throwable failure) {
         return failure != null
                 && !(Futures.cause(failure) instanceof RpcException e
@@ -189,8 +196,8 @@ public final class PeerFrames {
                         call(frame)
                                 .whenComplete(
                                         (reply, failure) -> {
-                                            // Those that wait for a silent peer would only time out
-                                            // one frame after another.
+                                            // Requests queued for an unresponsive peer would only
+                                            // time out one frame after another.
                                             List<Asked> givenUp = endFrame(isSilence(failure));
                                             onEnded(frame, reply, failure);
                                             if (failure != null) {

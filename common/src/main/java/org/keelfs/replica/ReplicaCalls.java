@@ -32,7 +32,7 @@ public final class ReplicaCalls {
         this.peers = peers;
     }
 
-    /** For messages. */
+    /** Returns the name of a node for messages. */
     public String name(NodeId node) {
         Replica replica = replicas.get(node);
         return replica == null ? node.toString() : replica.getName();
@@ -53,7 +53,7 @@ public final class ReplicaCalls {
         return replica != null && peers.to(replica).client().progress().isUnderWay();
     }
 
-    /** The caller releases the answer, and with it the bytes of its values. */
+    /** Sends a request. The caller must release the reply, which frees the bytes of its values. */
     public CompletableFuture<PeerFrames.PeerAnswer> send(NodeId to, RegisterRequest request) {
         Replica replica = replicas.get(to);
         if (replica == null) {
@@ -63,7 +63,10 @@ public final class ReplicaCalls {
         return peers.to(replica).send(replica.getCapability(), request);
     }
 
-    /** Waits for the answer, and lends it to a function. Returns the function's result. */
+    /**
+     * Sends a request, waits for the reply, and passes it to a function that must not retain it.
+     * Returns the function's result.
+     */
     public boolean ask(NodeId to, RegisterRequest request, Predicate<RegisterReply> take)
             throws InterruptedException, ExecutionException {
         var answer = send(to, request).get();

@@ -35,19 +35,22 @@ import org.keelfs.wire.proto.MetadataProto.MoveChunkRequest;
 import org.keelfs.wire.proto.MetadataProto.Replica;
 import org.keelfs.wire.proto.NodeProto.Run;
 
-/** The connections of a server to storage nodes, for copies and seals. Thread-safe. */
+/**
+ * Holds a server's connections to storage nodes, and uses them to copy and seal chunks.
+ * Thread-safe.
+ */
 public final class ReplicaClient implements AutoCloseable {
     private static final long ATTEMPT_NS = 1_000_000_000L;
 
-    /** Programs wait for a seal. */
+    /** Time limit of a seal, which applications wait for. */
     public static final long SEAL_NS = 4_000_000_000L;
 
-    /** The same where replicas are healed: the seal may carry a whole chunk to each. */
+    /** Time limit of a seal that heals replicas, and so may carry a whole chunk to each. */
     private static final long HEAL_NS = 20_000_000_000L;
 
     /**
-     * A copy follows the seal at once. A replica that is not sealed by then would need all of its
-     * bytes again.
+     * How long to wait for late replicas. A copy follows the seal at once, and a replica that is
+     * not sealed by then would need all of its data again.
      */
     private static final long LATE_NS = 50_000_000;
 
@@ -76,9 +79,9 @@ public final class ReplicaClient implements AutoCloseable {
 
     /**
      * Seals a chunk in a fresh epoch: on a majority of the new set, and on all nodes that join or
-     * have to be healed. Waits.
+     * have to be healed. Blocks.
      *
-     * @param onProgress runs now and then while bytes move
+     * @param onProgress runs periodically while data is being transferred
      * @return the digest of the sealed replicas
      * @throws FsException EAGAIN if the chunk is not sealed
      */
@@ -122,7 +125,10 @@ public final class ReplicaClient implements AutoCloseable {
         return opened.digest();
     }
 
-    /** All replicas are sealed in the epoch, and no session has it. */
+    /**
+     * Punches the requested holes at all replicas. They are all sealed in the epoch, and no session
+     * is using it.
+     */
     private static Digest punchHoles(MoveChunkRequest order, ReplicaCalls calls)
             throws InterruptedException {
         Set<Digest> digests = new HashSet<>();

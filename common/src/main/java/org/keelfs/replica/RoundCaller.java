@@ -19,22 +19,24 @@ import org.keelfs.register.RoundEffects;
 import org.keelfs.replica.PeerFrames.PeerAnswer;
 
 /**
- * Runs one round on the calling thread. Answers arrive on event loops and wait for this thread.
+ * Drives one round to completion on the calling thread. Replies arrive on event loops, and are
+ * queued for this thread.
  *
  * @param <O> the round's outcome
  */
 final class RoundCaller<O> implements RoundEffects<O> {
-    /** Pause between looks at a round that waits for a slow link. */
+    /** Polling interval for a round that waits for a slow link. */
     private static final long POLL_INTERVAL_NS = 250_000_000;
 
-    /** Longest wait for a permit. Programs may wait for the round. */
+    /** Longest wait for a permit, because applications may be waiting for the round. */
     private static final long PERMIT_MS = 2_000;
 
     /** Longer than a whole chunk takes at 100 Mbit/s. */
     private static final long SLOW_NS = 10_000_000_000L;
 
     /**
-     * Timestamps that a round may keep without a permit. A program may have written since the copy.
+     * Maximum timestamp runs that a round may keep without a permit. An application may have
+     * written since the copy.
      */
     private static final int SMALL_RUNS_MAX = 512;
 
@@ -59,8 +61,9 @@ final class RoundCaller<O> implements RoundEffects<O> {
     private record Arrived(NodeId from, RegisterRequest request, @Nullable PeerAnswer reply) {}
 
     /**
-     * @param onProgress runs now and then while the round waits for a slow link, or carries bytes
-     * @param isSmall a node has said so. Such a chunk needs a permit only for its bytes
+     * @param onProgress runs periodically while the round waits for a slow link, or transfers data
+     * @param isSmall whether a node has reported the chunk as small. Such a chunk needs a permit
+     *     only to transfer data
      */
     RoundCaller(ReplicaCalls calls, Runnable onProgress, SealPermits permits, boolean isSmall) {
         this.isSmall = isSmall;
@@ -70,7 +73,8 @@ final class RoundCaller<O> implements RoundEffects<O> {
     }
 
     /**
-     * @param lateNs time that the answers which the round does not need may take
+     * @param lateNs how long to wait for replies that are still outstanding when the round has
+     *     finished
      */
     O run(Round<O> round, long lateNs) throws InterruptedException {
         try {
@@ -236,7 +240,7 @@ final class RoundCaller<O> implements RoundEffects<O> {
         }
     }
 
-    /** A node that has refused bytes for lack of room, or null. */
+    /** Returns a node that has refused data for lack of space, or null. */
     @Nullable NodeId fullNode() {
         return full;
     }

@@ -31,7 +31,7 @@ public class CatchUp extends AskingRound<CatchUpOutcome> {
      * which the source's STAMPS are greater.
      */
 
-    /** Sectors of one FETCH and of the WRITEs behind it. */
+    /** Maximum sectors of one FETCH and of the WRITEs that follow it. */
     private static final int STEP_SECTORS = 128;
 
     private final ChunkSession session;
@@ -106,7 +106,7 @@ public class CatchUp extends AskingRound<CatchUpOutcome> {
         }
     }
 
-    /** Step 1. */
+    /** Step 1: handles the target's timestamps. */
     private void onTarget(
             StampMap stamps, boolean sealed, long nowNs, RoundEffects<CatchUpOutcome> out) {
         have = stamps;
@@ -168,7 +168,7 @@ public class CatchUp extends AskingRound<CatchUpOutcome> {
         }
     }
 
-    /** Step 2. */
+    /** Step 2: handles the result of the transfer to an unsealed target. */
     private void collect(FixTransfer running, RoundEffects<CatchUpOutcome> out) {
         switch (running.result()) {
             case null -> {
@@ -210,7 +210,7 @@ public class CatchUp extends AskingRound<CatchUpOutcome> {
         }
     }
 
-    /** Step 3, one run after another. */
+    /** Step 3: sends a sealed target the missed runs, one after another. */
     private void repairNext(long nowNs, RoundEffects<CatchUpOutcome> out) {
         if (fetched != null) {
             out.release(fetched);

@@ -9,7 +9,9 @@ public sealed interface CatchUpOutcome {
      */
     record CaughtUp(int allocatedDelta) implements CatchUpOutcome {}
 
-    /** The catch-up failed: there was no source, or a replica did not answer. Try again later. */
+    /**
+     * The catch-up failed because there was no source, or a replica did not reply. Try again later.
+     */
     record Failed(String why) implements CatchUpOutcome {}
 
     /** The epoch is over. */

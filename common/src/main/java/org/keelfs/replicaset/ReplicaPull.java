@@ -12,9 +12,10 @@ import org.keelfs.register.StampRun;
 import org.keelfs.register.ValueRun;
 
 /**
- * One pass in which a member finds and reads the values that it has missed, while programs use the
- * chunk (R7). The epoch must be recorded OPEN. The driver sends the requests, and gives the values
- * to {@code ReplicaRegister.onCatchUp}. Confined to its driver.
+ * One pass in which a replica finds the writes that it has missed and reads them from the other
+ * members, while applications keep using the chunk (R7). The epoch must be recorded as OPEN. The
+ * driver sends the requests, and passes the values to {@code ReplicaRegister.onCatchUp}. Confined
+ * to its driver.
  */
 public class ReplicaPull {
     private final RegisterRequest.Stamps question;
@@ -22,15 +23,16 @@ public class ReplicaPull {
     private final StampMap missing = new StampMap();
 
     /**
-     * @param question for the whole chunk, in the OPEN epoch; the driver sends it to the other
-     *     members
+     * @param question a STAMPS request for the whole chunk in the OPEN epoch, which the driver
+     *     sends to the other members
      */
     public ReplicaPull(RegisterRequest.Stamps question) {
         this.question = question;
     }
 
     /**
-     * Another member has answered the question. Only one that is sealed in the epoch is a source.
+     * Records another member's reply. The member becomes a source only if it is sealed in the
+     * epoch.
      */
     public void onStamps(NodeId from, RegisterReply.StampsAnswer answer) {
         if (answer.sealed() == question.epoch()) {
@@ -44,8 +46,9 @@ public class ReplicaPull {
     }
 
     /**
-     * Finds the runs that are newer at the sources, ascending. Of several sources two must show a
-     * timestamp: otherwise one lying node would gain a majority.
+     * Finds the runs that are newer at the sources, in ascending order. If there are several
+     * sources, two must report a timestamp, because otherwise a single malicious node could get its
+     * value to a majority.
      *
      * @param own the timestamps of this member
      */

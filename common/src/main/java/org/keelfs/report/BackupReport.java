@@ -11,11 +11,12 @@ import org.keelfs.wire.proto.BackupProto.PendingRestore;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 
 /**
- * The backups of the metadata. The names of the fields are part of the JSON output.
+ * The state of the metadata backups. The names of the fields are part of the JSON output.
  *
- * @param ageSeconds of the last stored backup; null: none is known
- * @param held the backups that hold their chunks
- * @param heldBytes about as many bytes of deleted or changed files stay for them, without replicas
+ * @param ageSeconds age of the last stored backup, or null if none is known
+ * @param held number of backups that keep their chunks from being deleted
+ * @param heldBytes approximate size of the deleted or changed data that is retained for them, not
+ *     counting replicas
  * @param summary one line
  */
 public record BackupReport(@Nullable Double ageSeconds, int held, long heldBytes, String summary) {

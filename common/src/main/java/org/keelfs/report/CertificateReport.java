@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.wire.proto.MetadataProto.CertificateStatus;
 
 /**
- * The last certificate of a name, for people and as JSON. Null: unknown.
+ * The latest certificate issued for a name, for display and as JSON. A null field is unknown.
  *
  * @param state valid, expired, revoked or unknown
  */

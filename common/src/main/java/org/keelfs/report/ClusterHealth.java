@@ -15,36 +15,51 @@ import org.keelfs.wire.proto.MetadataProto.ShortChunks;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 
 /**
- * The state of the cluster in words. One list of problems feeds {@code keelfs status}, the
- * dashboard and the alerts.
+ * Evaluates the cluster's status and describes its problems in words. The same list of problems
+ * feeds {@code keelfs status}, the dashboard and the alerts.
  *
- * @param status as the server told it
+ * @param status the status as reported by the metadata server
  */
 public record ClusterHealth(StatusReply status) {
     /** A node with less free space, in percent, needs attention. */
     public static final int FREE_MIN = 10;
 
-    /** A node is slow when it takes this many times as long as the others, and this long. */
+    /**
+     * A node is slow when its fsync latency is this many times that of the others, and at least
+     * {@code SLOW_US}.
+     */
     private static final int SLOWER = 5;
 
     private static final long SLOW_US = 20_000;
 
-    /** Clocks that differ by more give files wrong times. */
+    /** Maximum tolerated clock skew. A larger one gives files wrong times. */
     public static final long CLOCK_MS = 2_000;
 
-    /** Certificates renew themselves much earlier. */
+    /**
+     * A certificate that expires within this time is a problem, because automatic renewal happens
+     * much earlier.
+     */
     public static final Duration CERTIFICATE = Duration.ofDays(14);
 
-    /** A follower answers the leader twice a second, also when nothing changes. */
+    /**
+     * A follower is considered down after this time. It normally replies to the leader twice a
+     * second, even when nothing changes.
+     */
     private static final long MEMBER_SILENT_MS = 3_000;
 
-    /** A leader with such syncs gives way to another server. */
+    /** A leader whose syncs take this long steps down in favour of another server. */
     private static final long MEMBER_SLOW_MS = 500;
 
-    /** A busy leader commits this many entries in some seconds. A sound follower lacks a few. */
+    /**
+     * A busy leader commits this many entries in a few seconds. A healthy follower lags by only a
+     * few.
+     */
     private static final long MEMBER_LAG_ENTRIES = 5_000;
 
-    /** Whether data is safe, new data can be written, and nothing needs a person. */
+    /**
+     * Returns whether data is safe, new data can be written, and nothing needs an administrator's
+     * attention.
+     */
     public boolean isHealthy() {
         return concerns().isEmpty();
     }
@@ -61,8 +76,8 @@ public record ClusterHealth(StatusReply status) {
     }
 
     /**
-     * Whether all chunks have their replicas, with the latest writes, and all packs their
-     * fragments.
+     * Returns whether all chunks have their replicas, with the latest writes, and all erasure-coded
+     * chunks (packs) have their fragments.
      */
     public boolean isReplicated() {
         return hasAllReplicas() && PackReport.of(status).incomplete() == 0;
@@ -138,7 +153,7 @@ public record ClusterHealth(StatusReply status) {
                         .formatted(Plural.of(left, "replica"));
     }
 
-    /** The progress of healing, or the reason why it stands still. */
+    /** Describes the progress of healing, or the reason why it is stalled. */
     public String healing() {
         if (status.getHealingPaused()) {
             return "healing is paused";
@@ -278,7 +293,7 @@ public record ClusterHealth(StatusReply status) {
         }
     }
 
-    /** Whether a metadata server does not answer the leader. */
+    /** Returns whether a metadata server does not respond to the leader. */
     public static boolean isSilent(MemberStatus member) {
         return !member.getLeader()
                 && member.getSilentMs()
@@ -312,7 +327,7 @@ public record ClusterHealth(StatusReply status) {
                                 .formatted(name, member.getLagEntries());
                 all.add(new Concern("member-behind:" + name, text, Duration.ofMinutes(10)));
             }
-            if (member.getDiskFull() && !member.getLeader()) { // The leader's: see addMetadata.
+            if (member.getDiskFull() && !member.getLeader()) { // For the leader, see addMetadata.
                 String text =
                         "the disk of metadata server %s is full: free space on it".formatted(name);
                 all.add(new Concern("member-full:" + name, text, Duration.ZERO));
@@ -330,7 +345,10 @@ public record ClusterHealth(StatusReply status) {
         }
     }
 
-    /** The alternative to starting a silent node. The node may already run with another disk. */
+    /**
+     * Suggests the alternative to starting a node that is down. The node may already be running
+     * with another disk.
+     */
     private String remedy(NodeStatus node) {
         boolean replaced =
                 status.getNodesList().stream()
@@ -469,8 +487,9 @@ public record ClusterHealth(StatusReply status) {
     }
 
     /**
-     * The free bytes leave out nodes that are down, unless these still get replicas. An outage must
-     * not look like a full cluster.
+     * Returns the used bytes of nodes that are down, to be left out of the total so that an outage
+     * does not look like a full cluster. The free bytes already leave out such nodes, unless they
+     * still get replicas.
      */
     private long usedOnAbsentNodes() {
         long living =

@@ -11,18 +11,19 @@ import org.keelfs.wire.proto.MetadataProto.OperationsStatus;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 
 /**
- * The state of the cluster for programs, as one JSON object. Names and units stay; new fields may
- * come.
+ * The state of the cluster as one JSON object, for scripts and tools. Names and units are stable,
+ * but new fields may be added.
  *
- * @param healthy whether data is safe, new data can be written, and nothing needs a person
+ * @param healthy whether data is safe, new data can be written, and nothing needs an
+ *     administrator's attention
  * @param replicated whether all chunks have all of their replicas, with the latest writes, and all
- *     packs their fragments
+ *     erasure-coded chunks (packs) their fragments
  * @param summary "healthy", or the first problem
  * @param attention all problems
  * @param missing chunks with too few replicas, those with the fewest first
  * @param sharedHostChunks chunks with several replicas on one host, which healing will move
- * @param sharedRackChunks the same for one rack
- * @param rootHosts the first hosts whose rights the servers do not check
+ * @param sharedRackChunks chunks with several replicas in one rack, which healing will move
+ * @param rootHosts the first few hosts whose permissions the servers do not check
  */
 public record ClusterReport(
         boolean healthy,
@@ -55,7 +56,7 @@ public record ClusterReport(
     public record Missing(int replicasLeft, int replicas, long chunks) {}
 
     /**
-     * @param seconds since it began; 0: nothing has to move
+     * @param seconds time since healing began, or 0 if nothing has to move
      */
     public record Healing(
             boolean paused,
@@ -70,12 +71,14 @@ public record ClusterReport(
      * @param state up, unreachable, silent, healing-away, draining or maintenance
      * @param bytesPerSecond sent and received between its last two heartbeats
      * @param diskErrors reads that failed since the start of the node
-     * @param damagedSectors that wait for their repair
-     * @param repairedSectors since the start of the node
+     * @param damagedSectors sectors that are waiting for repair
+     * @param repairedSectors sectors repaired since the start of the node
      * @param fsyncP99Ms recent p99 latency of writing and syncing its log
-     * @param notable whether it has a problem, or is out of the usual service
-     * @param lastScrubMs when all sectors had been read, milliseconds since 1970; 0: not yet
-     * @param lastErrorMs of the last error in its log, milliseconds since 1970; 0: none
+     * @param notable whether it has a problem, or is not in normal service
+     * @param lastScrubMs when all sectors had last been read, in milliseconds since 1970, or 0 if
+     *     not yet
+     * @param lastErrorMs time of the last error in its log, in milliseconds since 1970, or 0 if
+     *     there was none
      */
     public record Node(
             int id,
@@ -103,7 +106,8 @@ public record ClusterReport(
      *
      * @param role leader, follower or silent
      * @param lagEntries committed log entries that the server has not confirmed
-     * @param lastErrorMs of the last error in its log, milliseconds since 1970; 0: none
+     * @param lastErrorMs time of the last error in its log, in milliseconds since 1970, or 0 if
+     *     there was none
      */
     public record Member(
             String name,
@@ -175,15 +179,15 @@ public record ClusterReport(
 
     /**
      * @param mount host and directory
-     * @param address of its connection; empty: it has none
-     * @param clockAheadSeconds of the server's clock
+     * @param address address of its connection, or empty if it has none
+     * @param clockAheadSeconds how far its clock is ahead of the server's
      * @param transport tcp or quic; empty before the first report
      * @param relay the setting: auto, on or off
-     * @param relayedBytes sent through relays since the start of the mount
-     * @param rack the setting; empty: that of a node on its host
+     * @param relayedBytes bytes sent through relays since the start of the mount
+     * @param rack the setting; if empty, the rack of a node on its host applies
      * @param operations by kind: read, write, fsync, metadata
-     * @param conflicts files of which it has lately lost unsaved changes or locks
-     * @param conflictPaths the last of these
+     * @param conflicts number of files for which it has recently lost unsaved changes or locks
+     * @param conflictPaths the most recent of these files
      */
     public record MountSummary(
             String mount,
@@ -204,13 +208,13 @@ public record ClusterReport(
             List<String> conflictPaths) {}
 
     /**
-     * Of the last seconds.
+     * Statistics for one kind of operation over the last few seconds.
      *
      * @param p99Ms p99 latency
      */
     public record Operations(double perSecond, long bytesPerSecond, double p50Ms, double p99Ms) {}
 
-    /** A program that waits. */
+    /** An application's operation that is blocked. */
     public record Waiting(String operation, double seconds, String waitsFor) {}
 
     public static List<MountSummary> mounts(StatusReply status) {

@@ -3,9 +3,10 @@ package org.keelfs.report;
 import java.time.Duration;
 
 /**
- * A problem of the cluster. With any problem the cluster is not healthy.
+ * A problem or warning about the cluster, as the status shows it and as alerts report it. The
+ * cluster is not healthy while it has any problem.
  *
- * @param key the same while the matter is the same, though its text may change
- * @param alertAfter an alert is sent when it lasts for this long
+ * @param key identifies the condition, and stays the same while it lasts, even if the text changes
+ * @param alertAfter how long the condition must last before an alert is sent
  */
 public record Concern(String key, String text, Duration alertAfter) {}

@@ -8,16 +8,17 @@ import org.keelfs.wire.proto.MetadataProto.PackCounts;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 
 /**
- * The packs of the cluster, for people and as JSON.
+ * Statistics about the cluster's erasure-coded chunks (packs), for display and for JSON output. A
+ * pack has k data fragments and m parity fragments.
  *
- * @param dataBytes of the packed chunks, before compression and deduplication
- * @param storedBytes of all fragments
- * @param savedBytes what the replicas of these chunks would take more
+ * @param dataBytes size of the packed chunks before compression and deduplication
+ * @param storedBytes total size of all fragments
+ * @param savedBytes how much more space these chunks would take as replicas
  * @param dedupSavedBytes the part of the saved bytes that deduplication alone would save
- * @param lz4SavedBytes the part that compression adds to this; parity saves the rest
- * @param degraded packs that miss fragments, and have at least k good ones
- * @param unreadable packs with fewer than k good fragments on the nodes that answer
- * @param crowded packs with more than m fragments on one host
+ * @param lz4SavedBytes the additional saving from compression; erasure coding saves the rest
+ * @param degraded number of packs that lack fragments but have at least k good ones
+ * @param unreadable number of packs with fewer than k good fragments on reachable nodes
+ * @param crowded number of packs with more than m fragments on one host
  */
 public record PackReport(
         long packs,
@@ -48,7 +49,7 @@ public record PackReport(
         return degraded + unreadable;
     }
 
-    /** One line about the space. */
+    /** Returns a one-line summary of the space that packs use and save. */
     public String line() {
         if (packs == 0) {
             return "no chunks are packed";
@@ -62,7 +63,7 @@ public record PackReport(
                         savedBytes < 0 ? "more" : "less");
     }
 
-    /** One line: whether the packs have all of their fragments. */
+    /** Returns one line that says whether all packs have all of their fragments. */
     String fragments() {
         if (incomplete() == 0) {
             return Plural.form(

@@ -19,17 +19,17 @@ import org.keelfs.wire.proto.PeopleProto.RoleStatus;
 import org.keelfs.wire.proto.PeopleProto.UserStatus;
 
 /**
- * The listings of users, groups, roles and hosts, for the command line and the dashboard. Names of
- * fields stay; new ones may come.
+ * Lists users, groups, roles and hosts for the command line and the dashboard. Existing field names
+ * must not change, but new fields may be added.
  *
- * @param server answers LIST_PEOPLE
+ * @param server sends a LIST_PEOPLE request and returns the reply
  */
 public record PeopleReport(Function<ListPeopleRequest, ListPeopleReply> server) {
     /**
-     * @param state invited, expired (her token has), active or disabled
+     * @param state invited, expired (the user's token has expired), active or disabled
      */
     public record ListedUser(String name, long uid, String state, List<String> groups) {
-        /** The user of a message. */
+        /** Converts a user from its wire representation. */
         public static ListedUser of(UserStatus user) {
             return new ListedUser(
                     user.getName(),
@@ -46,7 +46,7 @@ public record PeopleReport(Function<ListPeopleRequest, ListPeopleReply> server) 
      * @param name of a user or a group
      */
     public record ListedRole(String name, String volume, String role) {
-        /** The role of a message. */
+        /** Converts a role from its wire representation. */
         public static ListedRole of(RoleStatus role) {
             return new ListedRole(
                     role.getName(), role.getVolume(), word(RightsCodec.decode(role.getRole())));
@@ -54,11 +54,11 @@ public record PeopleReport(Function<ListPeopleRequest, ListPeopleReply> server) 
     }
 
     /**
-     * @param role reader, writer, root, or none after a restore has lost its rights
+     * @param role reader, writer or root; none if the host's permissions were lost in a restore
      */
     public record ListedHost(String name, String role, String uids, String gids) {}
 
-    /** The order in the words of the command line, without its secrets. */
+    /** Describes the request in the terms of the command line, leaving out its secrets. */
     public static String describe(ChangePeopleRequest request) {
         var words = new ArrayList<String>();
         words.add(request.getAction().name().toLowerCase(Locale.ROOT).replace('_', ' '));

@@ -9,17 +9,22 @@ import java.util.stream.Stream;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 
 /**
- * Puts the concerns of one cause into one line: the cause, its remedy, and then its effects. An
- * effect keeps its text, because it may have a second cause. Alerts use the single concerns: each
- * has its own delay and its own end. Lives for one call.
+ * Condenses the cluster's problems for display, so that one root cause does not appear as many
+ * separate problems. Related concerns are merged into one line that gives the cause, its remedy,
+ * and then its effects. Each effect keeps its own text, because it may have a second cause. Alerts
+ * use the individual concerns instead, because each has its own delay and is resolved separately.
+ * An instance lives for one call.
  */
 final class ProblemLines {
-    /** More names do not fit into a line. The table of the nodes has all. */
+    /** The most names that fit into one line. The node table lists all of them. */
     private static final int NAMES_MAX = 5;
 
     private static final int SHOWN_OF_MANY = 3;
 
-    /** The kinds that each node or mount can have, with the words for many. */
+    /**
+     * The kinds of concern that can occur once per node or mount, each with the text that
+     * summarizes many of them.
+     */
     private static final Map<String, String> MANY =
             Map.of(
                     "silent",
@@ -49,7 +54,10 @@ final class ProblemLines {
         lines = new ArrayList<>(concerns);
     }
 
-    /** The lines in the order of {@link ClusterHealth#concerns}. Empty only without concerns. */
+    /**
+     * Returns the lines in the order of {@link ClusterHealth#concerns}. The result is empty only if
+     * there are no concerns.
+     */
     static List<String> of(ClusterHealth health) {
         var all = new ProblemLines(health.concerns());
         all.joinSpace(health);
@@ -67,7 +75,8 @@ final class ProblemLines {
     }
 
     /**
-     * Of many concerns of one kind, only the first ones get a line. One more line counts the rest.
+     * Returns one line per concern. If there are many concerns of one kind, only the first few get
+     * their own line, and one more line counts the rest.
      */
     static List<String> summedUp(List<Concern> concerns) {
         Map<String, Long> counts =
@@ -93,7 +102,7 @@ final class ProblemLines {
         return concern.key().split(":", 2)[0];
     }
 
-    /** The names of few nodes, or the number of many. */
+    /** Lists the nodes by name if there are few, and otherwise gives their number. */
     static String nodes(List<String> names) {
         return names.size() > NAMES_MAX ? names.size() + " nodes" : String.join(", ", names);
     }
@@ -130,14 +139,19 @@ final class ProblemLines {
                         : find("space:snapshots"));
     }
 
-    /** The other causes keep their lines: each needs its own remedy. */
+    /**
+     * Merges the effects into the first cause. The other causes keep their own lines, because each
+     * needs its own remedy.
+     */
     private void joinFirst(List<Concern> causes, List<Concern> effects) {
         if (!causes.isEmpty()) {
             join(List.of(causes.getFirst()), causes.getFirst().text(), effects);
         }
     }
 
-    /** The line takes the place of its most urgent part. */
+    /**
+     * Replaces the causes and effects with one line, at the position of the most urgent of them.
+     */
     private void join(List<Concern> causes, String text, List<Concern> effects) {
         List<Concern> parts = Stream.concat(causes.stream(), effects.stream()).toList();
         int place = parts.stream().mapToInt(lines::indexOf).min().orElseThrow();

@@ -15,12 +15,12 @@ import org.keelfs.wire.proto.QuotaProto.ListQuotasRequest;
 import org.keelfs.wire.proto.QuotaProto.NamedQuota;
 
 /**
- * One quota or usage sum, for {@code keelfs quota list}, the status and the dashboard.
+ * One quota or usage total, for {@code keelfs quota list}, the status and the dashboard.
  *
- * @param volume empty for the default of new private volumes
+ * @param volume empty for the default quota of new private volumes
  * @param kind directory, user or group
- * @param limitBytes null: no limit
- * @param limitFiles null: no limit
+ * @param limitBytes null if there is no limit
+ * @param limitFiles null if there is no limit
  */
 public record QuotaReport(
         String volume,
@@ -61,8 +61,8 @@ public record QuotaReport(
     }
 
     /**
-     * The alerts about quotas that are nearly used up. They concern users, so the cluster stays
-     * healthy.
+     * Returns alerts for quotas that are nearly used up. These affect only individual users, so the
+     * cluster still counts as healthy.
      */
     public static List<Concern> alerts(StatusReply status) {
         return status.getFullQuotasList().stream()

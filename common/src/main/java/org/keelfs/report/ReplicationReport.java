@@ -9,10 +9,11 @@ import org.keelfs.wire.proto.MetadataProto.StatusReply;
 import org.keelfs.wire.proto.VolumesProto.VolumeReplication;
 
 /**
- * A volume whose number of replicas changes, or is too small for the cluster. The names of the
- * fields are part of the JSON output.
+ * A volume whose replica count is being changed, or is too low for the cluster. The field names are
+ * part of the JSON output.
  *
- * @param chunksLeft that have another number of replicas, as last counted
+ * @param chunksLeft number of chunks that still had a different replica count when they were last
+ *     counted
  */
 public record ReplicationReport(String volume, int replicas, boolean resizing, long chunksLeft) {
     static List<ReplicationReport> of(StatusReply status) {
@@ -49,8 +50,8 @@ public record ReplicationReport(String volume, int replicas, boolean resizing, l
     }
 
     /**
-     * Lines for {@code keelfs status} about risks that somebody has chosen. The cluster stays
-     * healthy.
+     * Returns lines for {@code keelfs status} about low replica counts that were chosen
+     * deliberately. These do not make the cluster unhealthy.
      */
     public static List<String> lines(StatusReply status) {
         return status.getReplicationList().stream()
@@ -64,7 +65,7 @@ public record ReplicationReport(String volume, int replicas, boolean resizing, l
                 .formatted(volume.getName(), Plural.of(volume.getReplicas(), "replica"));
     }
 
-    /** Why a resize stands still, or nothing. */
+    /** Returns the reason why a change of the replica count is stalled, or an empty string. */
     public static String obstacle(StatusReply status, VolumeReplication volume) {
         if (status.getRestored()) {
             return "a restore is not accepted yet";

@@ -12,11 +12,14 @@ import org.keelfs.wire.proto.MetadataProto.MountStatus;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 
 /**
- * Suspended sessions, stuck recalls, conflicts and throttled holders, in words. None of them makes
- * the cluster unhealthy.
+ * Describes suspended sessions, stuck lease recalls, conflicts and throttled clients for the status
+ * and for alerts. None of these makes the cluster unhealthy.
  */
 public final class SessionReport {
-    /** Longer than the wait for a silent mount. */
+    /**
+     * A recall counts as stuck after this time, which is longer than the server waits for an
+     * unresponsive mount.
+     */
     private static final long STUCK_MS = 15_000;
 
     private SessionReport() {}
@@ -82,7 +85,10 @@ public final class SessionReport {
         return alerts;
     }
 
-    /** A mount chooses the name of its host, but not that in its certificate. */
+    /**
+     * Includes the name in the mount's certificate, because a mount can choose the host name that
+     * it reports, but not that one.
+     */
     private static Concern stuck(MountStatus mount) {
         String text =
                 "%s has not returned a recalled lease for %s, and other mounts wait%s"

@@ -9,13 +9,16 @@ import org.keelfs.wire.proto.SnapshotProto.ScheduleValue;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotCounts;
 
 /**
- * The snapshots of all volumes. The names of the fields are part of the JSON output.
+ * Snapshot statistics over all volumes. The field names are part of the JSON output.
  *
- * @param count includes those that are being deleted
- * @param failingSchedules whose last attempt has made no snapshot
+ * @param count number of snapshots, including those that are being deleted
+ * @param failingSchedules number of schedules whose last attempt produced no snapshot
  */
 public record SnapshotReport(long count, int schedules, int failingSchedules) {
-    /** The session of a dead mount ends much earlier, and the next attempt then succeeds. */
+    /**
+     * Long enough that a crashed mount causes no alert: its session expires much earlier, and the
+     * next attempt then succeeds.
+     */
     private static final Duration ALERT_AFTER = Duration.ofMinutes(30);
 
     public static SnapshotReport of(StatusReply status) {
@@ -24,7 +27,7 @@ public record SnapshotReport(long count, int schedules, int failingSchedules) {
                 counts.getSnapshots(), counts.getSchedules(), counts.getFailing());
     }
 
-    /** The failing schedules of ordinary volumes. */
+    /** Returns a problem for each failing schedule of a volume that is not private. */
     static List<Concern> problems(StatusReply status) {
         return status.getSnapshots().getFailuresList().stream()
                 .filter(each -> !each.getIsPrivate())
@@ -33,8 +36,8 @@ public record SnapshotReport(long count, int schedules, int failingSchedules) {
     }
 
     /**
-     * Lines for {@code keelfs status}. The schedule of a private volume is the matter of its owner,
-     * so the cluster stays healthy.
+     * Returns lines for {@code keelfs status}. A failing schedule of a private volume is its
+     * owner's responsibility, so it does not make the cluster unhealthy.
      */
     public static List<String> lines(StatusReply status) {
         SnapshotReport report = of(status);

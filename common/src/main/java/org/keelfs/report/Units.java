@@ -3,7 +3,7 @@ package org.keelfs.report;
 import java.time.Duration;
 import java.util.Locale;
 
-/** Sizes and times as people read them. */
+/** Formats sizes and durations in human-readable form. */
 public final class Units {
     private static final String[] BYTES = {"B", "KiB", "MiB", "GiB", "TiB", "PiB"};
 

@@ -9,13 +9,13 @@ import org.keelfs.wire.proto.MetadataProto.NodeStatus;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 
 /**
- * Processes of one kind that run an older release than this program. They leave the cluster
- * healthy.
+ * The processes of one kind that run an older release than this program. They do not make the
+ * cluster unhealthy.
  *
  * @param kind metadata-server, storage-node or mount
- * @param names of the processes; of mounts at most those that the status lists
- * @param waiting the features that wait for them, if any
- * @param summary all of this in one line
+ * @param names names of the processes; for mounts, only those that the status lists
+ * @param waiting the features, if any, that are unavailable until these processes are upgraded
+ * @param summary a one-line summary of the other fields
  */
 public record UpgradeReport(String kind, List<String> names, List<String> waiting, String summary) {
     private static final int NAMES_MAX = 5;
@@ -30,7 +30,8 @@ public record UpgradeReport(String kind, List<String> names, List<String> waitin
     /** One report for each kind with old processes. Empty when the upgrade is finished. */
     public static List<UpgradeReport> of(StatusReply status) {
         List<UpgradeReport> all = new ArrayList<>();
-        // The format also waits for a member that has never answered this leader.
+        // The metadata format is also not upgraded while a member has never responded to this
+        // leader.
         List<String> servers =
                 status.getMembersList().stream()
                         .filter(

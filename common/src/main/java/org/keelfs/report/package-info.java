@@ -1,4 +1,4 @@
-/** The state of a cluster in words and figures, for people and programs. */
+/** Presents the state of a cluster, as text for users and as JSON for tools. */
 @NullMarked
 package org.keelfs.report;
 

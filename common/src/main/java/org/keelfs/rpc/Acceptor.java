@@ -14,7 +14,11 @@ import org.keelfs.security.tls.Role;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Greets and keeps the connections of one port. Thread-safe. */
+/**
+ * Accepts the incoming connections of one port. It starts a {@link Handshake} for each, which
+ * rejects peers with a wrong role, a revoked certificate or too many connections. It also tracks
+ * the open connections, so that they can be closed together. Thread-safe.
+ */
 final class Acceptor {
     private static final Logger LOG = LoggerFactory.getLogger(Acceptor.class);
 
@@ -69,8 +73,7 @@ final class Acceptor {
                     @Override
                     public void onFailure(RpcStatus status, String reason) {
                         if (ChannelFailures.isDeparture(reason)) {
-                            // `up` and the health checks of other programs only look whether the
-                            // port is open.
+                            // `up` and external health checks only test whether the port is open.
                             LOG.debug("{} went away before TLS", host);
                             return;
                         }
@@ -83,7 +86,9 @@ final class Acceptor {
                 });
     }
 
-    /** The address without the port, which differs with each connection. */
+    /**
+     * Returns the peer's address without the port, because the port differs with each connection.
+     */
     private static String hostOf(Channel channel) {
         var peer = Handshake.addressOf(channel);
         return peer instanceof InetSocketAddress address
@@ -91,7 +96,10 @@ final class Acceptor {
                 : String.valueOf(peer);
     }
 
-    /** Returns why the peer is refused, or null. The connection counts for the peer from now on. */
+    /**
+     * Returns the reason for refusing the peer, or null if it is admitted. An admitted connection
+     * counts against the peer's connection budget until it closes.
+     */
     private @Nullable String admit(Channel channel, PeerIdentity identity) {
         String refusal = refusal(identity);
         if (refusal != null) {
@@ -109,7 +117,7 @@ final class Acceptor {
         return null;
     }
 
-    /** Only clients use QUIC. */
+    /** Returns whether clients may connect to this port. Only clients use QUIC. */
     boolean takesClients() {
         return authority.allowsAny(Role.CLIENT);
     }
@@ -121,13 +129,13 @@ final class Acceptor {
                         .formatted(identity.role(), identity.commonName());
     }
 
-    /** Closes all connections, also those that arrive later. */
+    /** Closes all connections, including those that arrive later. */
     void close() {
         closed = true;
         disconnect();
     }
 
-    /** Closes the present connections. */
+    /** Closes the connections that are currently open. */
     void disconnect() {
         for (Channel channel : connections.toArray(Channel[]::new)) {
             var _ = channel.close();

@@ -12,7 +12,10 @@ import org.keelfs.base.TransferProgress;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.wire.proto.RpcProto.RpcHeader;
 
-/** Makes a call from the arguments of its caller, or ends it with BUSY. Any thread. */
+/**
+ * Encodes a caller's arguments into an {@link RpcCall}. To apply back-pressure, it fails the call
+ * with BUSY if too many bytes to this peer are already in flight. May be used from any thread.
+ */
 final class CallFactory {
     private final EventLoop loop;
     private final ByteBufAllocator allocator;
@@ -32,7 +35,7 @@ final class CallFactory {
         this.bytesMax = transport.config().requestBytesMax();
     }
 
-    /** Bytes of calls that have not ended. */
+    /** Returns the total size in bytes of the calls that have not completed. */
     long bytesInFlight() {
         return bytesInFlight.get();
     }

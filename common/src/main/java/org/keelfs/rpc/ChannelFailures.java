@@ -13,16 +13,16 @@ import java.util.Locale;
 import javax.net.ssl.SSLException;
 import org.keelfs.wire.GarbledFrameException;
 
-/** Explains exceptions of a channel in one line for people. */
+/** Classifies the exceptions of a Netty channel and turns them into one-line messages for users. */
 final class ChannelFailures {
-    /** The peer has closed the connection without a word. */
+    /** The reason given when the peer closed the connection without an error message. */
     static final String CLOSED = "connection closed";
 
     private ChannelFailures() {}
 
     /**
-     * Whether the peer has only gone away. TCP answers with a reset if a closed socket had unread
-     * bytes, or gets more.
+     * Returns whether the reason means only that the peer disconnected. This includes a reset,
+     * which TCP sends if a closed socket had unread bytes or receives more.
      */
     static boolean isDeparture(String reason) {
         String text = reason.toLowerCase(Locale.ROOT);
@@ -40,8 +40,9 @@ final class ChannelFailures {
     }
 
     /**
-     * Whether the two sides refuse each other's certificate. Another attempt does not change that.
-     * A connection that broke during TLS does not count, nor does a clock that is behind.
+     * Returns whether one side rejected the other's certificate, in which case a retry will not
+     * help. This excludes a connection that broke during the TLS handshake, and a certificate that
+     * is not valid yet because a clock is behind.
      */
     static boolean isAboutCertificates(Throwable failure) {
         Throwable root = rootOf(failure);
@@ -87,8 +88,8 @@ final class ChannelFailures {
     }
 
     /**
-     * An example of Netty's messages: recvAddress(..) failed with error(-104): Connection reset by
-     * peer.
+     * Removes the system call from a Netty message such as "recvAddress(..) failed with
+     * error(-104): Connection reset by peer".
      */
     private static String withoutCall(String message) {
         int end = message.indexOf("): ");
@@ -102,8 +103,8 @@ final class ChannelFailures {
     }
 
     /**
-     * An example of BoringSSL's messages: error:100000c0:SSL
-     * routines:OPENSSL_internal:PEER_DID_NOT_RETURN_A_CERTIFICATE.
+     * Extracts the reason from a BoringSSL message such as "error:100000c0:SSL
+     * routines:OPENSSL_internal:PEER_DID_NOT_RETURN_A_CERTIFICATE".
      */
     private static String readable(String message) {
         int reason = message.lastIndexOf(':') + 1;

@@ -11,8 +11,8 @@ import org.keelfs.wire.FrameCodec;
 import org.keelfs.wire.proto.RpcProto.RpcHeader;
 
 /**
- * An encoded frame that is ready to be sent. The thread that made the frame encodes it. Written
- * once or released once.
+ * An encoded frame that is ready to be sent. Encoding happens on the thread that creates the frame.
+ * A frame must be either written or released, exactly once.
  */
 final class EncodedFrame {
     private static final ByteBuf[] NO_PAYLOAD = {};
@@ -29,7 +29,7 @@ final class EncodedFrame {
     }
 
     /**
-     * Takes over one count of each piece of payload, also when it throws.
+     * Encodes a frame. Takes ownership of one reference to each payload buffer, even if it throws.
      *
      * @throws RpcException when the frame is too long
      */
@@ -91,12 +91,12 @@ final class EncodedFrame {
         return length;
     }
 
-    /** Sets an action for the moment in which the body is in the socket, or is dropped. */
+    /** Sets an action to run when the body has been written to the socket or is dropped. */
     void whenGone(Runnable action) {
         whenGone = action;
     }
 
-    /** Writes the frame to the channel without a flush. On the channel's event loop. */
+    /** Writes the frame to the channel without flushing. Must run on the channel's event loop. */
     void writeTo(Channel channel) {
         Runnable action = whenGone;
         var _ =

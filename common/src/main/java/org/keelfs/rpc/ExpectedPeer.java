@@ -5,13 +5,13 @@ import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
 
 /**
- * The certificate that a client expects of its peer.
+ * The certificate that a client expects its peer to present.
  *
- * @param name null: any holder of the role
- * @param label the peer in logs
+ * @param name the expected common name, or null to accept any peer with the role
+ * @param label how the peer is named in logs
  */
 record ExpectedPeer(Role role, @Nullable String name, String label) {
-    /** Any holder of the role. */
+    /** Accepts any peer whose certificate has the given role. */
     static ExpectedPeer any(Role role) {
         String label =
                 switch (role) {
@@ -22,7 +22,7 @@ record ExpectedPeer(Role role, @Nullable String name, String label) {
         return new ExpectedPeer(role, null, label);
     }
 
-    /** Why this peer is not the expected one, or null. */
+    /** Returns the reason why this peer is not the expected one, or null if it is. */
     @Nullable String refusal(PeerIdentity peer) {
         if (peer.role() != role) {
             return "%s has role %s, not %s".formatted(peer.commonName(), peer.role(), role);

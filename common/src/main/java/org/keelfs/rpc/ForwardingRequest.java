@@ -6,7 +6,7 @@ import java.util.List;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.security.tls.Role;
 
-/** Passes everything on to another request. A subclass overrides what differs. */
+/** Delegates every method to another request, so that a subclass overrides only what differs. */
 public abstract class ForwardingRequest implements RpcRequest {
     private final RpcRequest inner;
 

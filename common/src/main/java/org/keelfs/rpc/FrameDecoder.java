@@ -12,27 +12,30 @@ import org.keelfs.wire.FrameCodec;
 import org.keelfs.wire.GarbledFrameException;
 
 /**
- * Cuts the stream into frames and removes the length in front. Confined to the event loop.
+ * Splits the incoming byte stream into frames and strips their length prefix. Confined to the event
+ * loop.
  *
- * <p>A frame within one piece of the stream becomes a slice of that piece. The bytes of a longer
- * frame are copied into memory of their own, so that the payload is contiguous. This memory grows
- * with the bytes that arrived: a peer cannot reserve memory by a large length alone.
+ * <p>A frame that lies within one received buffer becomes a slice of that buffer. A longer frame is
+ * copied into a buffer of its own, so that the payload is contiguous. That buffer grows with the
+ * bytes actually received, so that a peer cannot reserve memory merely by announcing a large
+ * length.
  */
 final class FrameDecoder extends ChannelInboundHandlerAdapter {
     /**
-     * From this size on memory comes from the pool. Below it, Netty's caches per thread are as
-     * good.
+     * Buffers of at least this size come from the pool. For smaller ones, Netty's per-thread caches
+     * are just as good.
      */
     private static final int POOLED_FROM_BYTES = 32 << 10;
 
-    /** Longest frame before the peer has greeted. */
+    /** Maximum frame length until the handshake has completed. */
     private static final int HANDSHAKE_BYTES_MAX = 16 << 10;
 
-    /** First memory for a frame that is not complete. */
+    /** Initial buffer size for an incomplete frame. */
     private static final int FIRST_BYTES = 64 << 10;
 
     /**
-     * Full memory grows by this factor. The first step must fit a run of 1 MiB with its envelopes.
+     * A full buffer grows by this factor. After the first step it must hold 1 MiB of sector data
+     * plus headers.
      */
     private static final int GROWTH = 20;
 
@@ -66,14 +69,15 @@ final class FrameDecoder extends ChannelInboundHandlerAdapter {
         peer = subject;
     }
 
-    /** Skips the rest of the stream, until the channel is closed. */
+    /** Discards all further input until the channel is closed. */
     void skipRest() {
         skipping = true;
     }
 
     /**
-     * The handler that notes activity. Its place is in front of TLS, which passes on whole records
-     * only. A connection that TCP starves on a full line may need over ten seconds for one record.
+     * Returns the handler that records read activity. It must precede the TLS handler, which passes
+     * on only whole records: a starved TCP connection on a saturated link may need over ten seconds
+     * for one record.
      */
     ChannelHandler activityHandler() {
         return new ChannelInboundHandlerAdapter() {
@@ -93,8 +97,8 @@ final class FrameDecoder extends ChannelInboundHandlerAdapter {
     }
 
     /**
-     * How often this method was called since the present frame began or last made progress. 0 when
-     * no frame is incomplete.
+     * Counts a check for a stalled frame. Returns the number of checks since the current frame
+     * began or last made progress, or 0 if no frame is incomplete.
      */
     int countCheckOfFrame() {
         return lengthBytesSeen == 0 ? 0 : ++checksOfFrame;
@@ -115,7 +119,7 @@ final class FrameDecoder extends ChannelInboundHandlerAdapter {
                 }
             }
         } catch (IOException | GarbledFrameException e) {
-            skipRest(); // The rest of the stream makes no sense.
+            skipRest(); // The rest cannot be parsed.
             throw e;
         } finally {
             in.release();
@@ -178,8 +182,8 @@ final class FrameDecoder extends ChannelInboundHandlerAdapter {
     }
 
     /**
-     * From our own pool: it keeps blocks of this size. Netty's pool would free them and clear new
-     * ones.
+     * Allocates large buffers from our own pool, which keeps blocks of this size for reuse. Netty's
+     * pool would free them and zero new ones.
      */
     private ByteBuf allocate(ChannelHandlerContext ctx, int bytes) {
         var memory = bytes < POOLED_FROM_BYTES ? null : pool.tryAllocate(bytes);

@@ -9,12 +9,12 @@ import org.keelfs.buffer.PayloadBuffer;
 final class FramePayload implements PayloadBuffer {
     private final ByteBuf bytes;
 
-    /** Takes over one count. */
+    /** Takes ownership of one reference to the buffer. */
     FramePayload(ByteBuf bytes) {
         this.bytes = bytes;
     }
 
-    /** A view for sending. It has its own indices and shares the count. */
+    /** Returns a view for sending, which has its own indices but shares the reference count. */
     ByteBuf toByteBuf() {
         return bytes.slice();
     }

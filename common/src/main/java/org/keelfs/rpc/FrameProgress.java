@@ -1,11 +1,17 @@
 package org.keelfs.rpc;
 
-/** Notices that an incomplete frame arrives slowly. Confined to the event loop. */
+/**
+ * Detects that an incomplete frame is arriving slowly but is still making progress. Confined to the
+ * event loop.
+ */
 final class FrameProgress {
-    /** A frame that arrives for longer than this shows a slow link. */
+    /** A frame that takes longer than this to arrive indicates a slow link. */
     private static final long SLOW_NS = 250_000_000;
 
-    /** Fewer bytes are no progress. Otherwise single bytes could keep a frame open for ever. */
+    /**
+     * Fewer bytes do not count as progress, because a peer could otherwise keep a frame open
+     * forever by sending single bytes.
+     */
     private static final int BYTES_MIN = 8 << 10;
 
     /** When the frame began or last made progress. */
@@ -13,7 +19,7 @@ final class FrameProgress {
 
     private int bytes;
 
-    /** A frame begins. */
+    /** Starts tracking a new frame. */
     void begin() {
         sinceNs = System.nanoTime();
         bytes = 0;

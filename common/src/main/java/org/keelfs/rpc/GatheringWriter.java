@@ -8,10 +8,11 @@ import io.netty.channel.ChannelPromise;
 import io.netty.channel.CoalescingBufferQueue;
 
 /**
- * Passes all bytes between two flushes to a QUIC stream in one write. Confined to the event loop.
+ * Coalesces all writes between two flushes into one write to a QUIC stream. Confined to the event
+ * loop.
  *
- * <p>The stream sends a packet for each write. It also calls itself writable when the first of
- * several queued writes is done, and that would end the back-pressure.
+ * <p>This is needed because the stream sends a packet for each write. It also reports itself as
+ * writable as soon as the first of several queued writes is done, which would defeat back-pressure.
  */
 final class GatheringWriter extends ChannelOutboundHandlerAdapter {
     private final CoalescingBufferQueue unflushed;

@@ -23,27 +23,29 @@ import org.keelfs.wire.GarbledFrameException;
 import org.keelfs.wire.proto.RpcProto.RpcHeader;
 
 /**
- * The start of a connection: TLS, roles, one HELLO from each side. Then a {@link Link} takes its
- * place. Confined to the event loop.
+ * Sets up a new connection: it waits for TLS, checks the peer's role, and exchanges one HELLO with
+ * the peer to compare protocol versions. On success, a {@link Link} replaces it in the pipeline.
+ * Confined to the event loop.
  *
- * <p>In TLS 1.3 a client counts as connected before the server has checked its certificate. Only
- * the server's HELLO tells the client that it was accepted.
+ * <p>In TLS 1.3 a client considers itself connected before the server has checked its certificate.
+ * Only the server's HELLO tells the client that it was accepted.
  */
 final class Handshake extends ChannelInboundHandlerAdapter {
     /** Version of the protocol. A release that changes a message or a call raises this number. */
     static final int VERSION = 14;
 
     /**
-     * The oldest version that this build works with: that of the release before, if there is one.
+     * The oldest protocol version that this build supports: that of the previous release, if there
+     * is one.
      */
     static final int OLDEST_VERSION = 13;
 
-    /** Precedes the reason that the peer has sent. */
+    /** Prefix for a refusal reason that came from the peer. */
     static final String PEER_REFUSES = "the peer refuses: ";
 
     static final String LATE = "no handshake in time";
 
-    /** Result of the handshake. One of the two methods is called, once. */
+    /** Receives the result of the handshake. Exactly one of the two methods is called, once. */
     interface Outcome {
         void onUp(Link link);
 
@@ -89,10 +91,10 @@ final class Handshake extends ChannelInboundHandlerAdapter {
     }
 
     /**
-     * Starts the deadline. QUIC calls this before it has a stream.
+     * Starts the handshake timeout. For QUIC this is called before there is a stream.
      *
-     * @param connection is closed at a failure
-     * @param late the reason of a failure by the deadline
+     * @param connection is closed if the handshake fails
+     * @param late the failure reason to report on a timeout
      */
     void begin(Channel connection, String late) {
         channel = connection;
@@ -127,7 +129,9 @@ final class Handshake extends ChannelInboundHandlerAdapter {
         ctx.fireChannelActive();
     }
 
-    /** Called for refused connections too, which never become active. Their timer ends here. */
+    /**
+     * Cancels the timeout. This is also called for refused connections, which never become active.
+     */
     @Override
     public void handlerRemoved(ChannelHandlerContext ctx) {
         if (timeout != null) {
@@ -177,8 +181,8 @@ final class Handshake extends ChannelInboundHandlerAdapter {
     @Override
     public void channelRead(ChannelHandlerContext ctx, Object message) throws Exception {
         if (up) {
-            // A frame behind the HELLO in the same read belongs to the Link, which is in the
-            // pipeline now.
+            // A frame that follows the HELLO in the same read belongs to the Link, which is now in
+            // the pipeline.
             ctx.fireChannelRead(message);
             return;
         }
@@ -200,7 +204,8 @@ final class Handshake extends ChannelInboundHandlerAdapter {
         }
         if (hello.getStatus() != RpcStatus.OK.ordinal()) {
             String reason = FrameCodec.errorOf(hello);
-            // The limit ends by itself, so callers wait. With BUSY the peer would count as usable.
+            // The connection limit is temporary, so callers should wait. With BUSY the peer would
+            // be considered usable.
             fail(
                     reason.endsWith(Acceptor.AT_LIMIT) ? RpcStatus.UNREACHABLE : RpcStatus.REFUSED,
                     PEER_REFUSES + reason);
@@ -246,7 +251,7 @@ final class Handshake extends ChannelInboundHandlerAdapter {
         }
     }
 
-    /** {@link #fail} for an exception. */
+    /** Calls {@link #fail} with the status and reason that match the exception. */
     void onBroken(Throwable cause) {
         var status =
                 ChannelFailures.isAboutCertificates(cause)
@@ -255,7 +260,10 @@ final class Handshake extends ChannelInboundHandlerAdapter {
         fail(status, ChannelFailures.describe(cause));
     }
 
-    /** Ends the handshake and its connection. Does nothing after the handshake. */
+    /**
+     * Fails the handshake and closes its connection. Does nothing if the handshake has already
+     * finished.
+     */
     void fail(RpcStatus status, String reason) {
         if (!finished) {
             finish();

@@ -14,11 +14,14 @@ import org.keelfs.wire.proto.RpcProto.RpcHeader;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A received call. Any thread may answer it. Thread-safe. */
+/**
+ * A call received from a peer. It charges the memory of the request and of the reply to the peer's
+ * budgets, and ensures that at most one reply is sent. Any thread may reply. Thread-safe.
+ */
 final class IncomingCall implements RpcRequest {
     private static final Logger LOG = LoggerFactory.getLogger(IncomingCall.class);
 
-    /** Heap for a call that waits, beside its message. */
+    /** Heap bytes that a waiting call needs in addition to its message. */
     private static final int CALL_BYTES = 1_024;
 
     private final Link link;
@@ -82,7 +85,8 @@ final class IncomingCall implements RpcRequest {
     }
 
     /**
-     * The answer gives the bytes back. The end of the connection does not: the call may wait on.
+     * Reserves heap from the peer's budget until the call is replied to. Closing the connection
+     * does not release it, because the call may still be waiting.
      */
     @Override
     public void reserve(long bytes) {
@@ -131,7 +135,8 @@ final class IncomingCall implements RpcRequest {
             link.abandon(this);
             return;
         }
-        // Thousands of short calls may wait, and then get long answers at once.
+        // Charge the reply too, because thousands of small calls may be waiting and then all get
+        // large replies at once.
         int bytes = link.isChecked() ? reply.getSerializedSize() : 0;
         FairBudget replies = link.budgets().replies();
         if (bytes > 0 && !replies.take(link.subject(), bytes)) {
@@ -154,7 +159,7 @@ final class IncomingCall implements RpcRequest {
             LOG.error("the answer to {} of {} cannot be sent: {}", method, link, e.getMessage());
             frame = failure(e.status(), e.getMessage());
         } catch (OutOfMemoryError e) {
-            // Direct memory is short while peers hold it. The server's own state is whole.
+            // Direct memory is exhausted while peers hold it. The server's own state is intact.
             giveBack.run();
             link.close("there is no memory for an answer");
             link.abandon(this);
@@ -181,7 +186,7 @@ final class IncomingCall implements RpcRequest {
         return failure(link, id, status, String.valueOf(text));
     }
 
-    /** The frame that answers a call with a failure. */
+    /** Builds the reply frame that reports a failure. */
     static EncodedFrame failure(Link link, long id, RpcStatus status, String text) {
         var header =
                 RpcHeader.newBuilder()

@@ -8,7 +8,10 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** A call of a {@link LeaderFinder} over all its attempts, and its result. Thread-safe. */
+/**
+ * One call made through a {@link LeaderFinder}. It spans all attempts at different servers, and is
+ * the future for their result. Thread-safe.
+ */
 final class LeaderCall extends CompletableFuture<RpcReply> {
     private final Rpc<?, ?> method;
     private final MessageLite body;
@@ -19,7 +22,7 @@ final class LeaderCall extends CompletableFuture<RpcReply> {
     private volatile @Nullable CompletableFuture<RpcReply> attempt;
 
     /**
-     * @param aside whether it takes the second connection
+     * @param aside whether the call uses the secondary connection
      */
     LeaderCall(
             Rpc<?, ?> method,
@@ -51,10 +54,10 @@ final class LeaderCall extends CompletableFuture<RpcReply> {
     }
 
     /**
-     * Makes an attempt. A reply completes this call, and a failure is left to the finder.
+     * Makes one attempt. A reply completes this call, whereas a failure is passed to the finder.
      *
-     * @param leads whether a reply of this server still counts. Another thread may send a call to
-     *     the old leader just after the change
+     * @param leads whether this server is still the leader, so that its reply is valid. Another
+     *     thread may send a call to the old leader just after a leader change
      */
     void send(ServerAddress to, BooleanSupplier leads, Consumer<Throwable> onFailure) {
         if (isDone()) {

@@ -5,14 +5,15 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides which metadata server gets the calls of a process. Pure: no I/O and no clock. Not
- * thread-safe.
+ * Decides which metadata server a process treats as the leader and sends its calls to. It performs
+ * no I/O and reads no clock. Not thread-safe.
  *
- * <p>Silence is no reason to leave a leader, because a slow link is silent too. The process leaves
- * its leader for a higher incarnation of the same group, or after the leader is lost. It never
- * returns to a lower incarnation: a leader that was stopped may still answer for a moment.
+ * <p>A leader is not abandoned merely for being unresponsive, because a slow link looks the same.
+ * The process switches only to a higher incarnation (leader term) of the same group, or after the
+ * leader is lost. It never returns to a lower incarnation, because a deposed leader that was paused
+ * may still respond for a moment.
  *
- * @param <S> names a server
+ * @param <S> identifies a server
  */
 public final class LeaderChoice<S> {
     /** The highest incarnation that was chosen in each group. Only a restore adds a group. */
@@ -22,7 +23,9 @@ public final class LeaderChoice<S> {
     private String group = "";
     private long incarnation;
 
-    /** The server that gets the calls. Null: none is known, and calls wait. */
+    /**
+     * Returns the server that gets the calls, or null if no leader is known and calls must wait.
+     */
     public @Nullable S leader() {
         return leader;
     }
@@ -33,11 +36,12 @@ public final class LeaderChoice<S> {
     }
 
     /**
-     * Takes a server's answer to FIND_LEADER. Returns whether this server is the leader now. The
-     * caller must then close its connections to other servers, before it sends a call.
+     * Processes a server's reply to FIND_LEADER, and returns whether this server is now the leader.
+     * If so, the caller must close its connections to other servers before it sends a call.
      *
-     * @param itsGroup empty: one server with a local log, whose incarnations have no order
-     * @param itsIncarnation 0: the server takes no calls
+     * @param itsGroup empty for a single server with a local log, whose incarnations are not
+     *     ordered
+     * @param itsIncarnation 0 if the server accepts no calls
      */
     public boolean onAnswer(S server, String itsGroup, long itsIncarnation) {
         if (itsIncarnation == 0 || isSuperseded(itsGroup, itsIncarnation)) {
@@ -62,7 +66,7 @@ public final class LeaderChoice<S> {
         return itsIncarnation < highest.getOrDefault(itsGroup, 0L);
     }
 
-    /** The connection to a server broke, or the server said NOT_LEADER. */
+    /** Records that the connection to a server broke, or that the server replied NOT_LEADER. */
     public void onLost(S server) {
         if (server.equals(leader)) {
             leader = null;

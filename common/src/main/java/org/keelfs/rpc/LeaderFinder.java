@@ -26,46 +26,53 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sends calls to the metadata server that leads (DESIGN, "Finding the leader"). Thread-safe. The
- * state and all connections belong to one event loop, so no reply of an old leader is handled after
- * the change to a new one.
+ * An RPC client that finds the leader among the metadata servers and sends all calls to it (DESIGN,
+ * "Finding the leader"). It polls the servers with FIND_LEADER, and follows the leadership when it
+ * moves. Thread-safe. The state and all connections belong to one event loop, so that no reply from
+ * an old leader is handled after the switch to a new one.
  *
- * <p>Calls wait while no leader is known, and a call that a server answers NOT_LEADER is sent
- * again. A call that was under way at a change ends UNREACHABLE: only its caller knows whether it
- * may be repeated. A waiting call ends NOT_LEADER when no majority of the servers answers. With a
- * single server, calls go to the configured address without a question before.
+ * <p>Calls wait while no leader is known, and a call that is rejected with NOT_LEADER is sent
+ * again. A call that was in flight during a leader change fails with UNREACHABLE, because only its
+ * caller knows whether it is safe to repeat. A waiting call fails with NOT_LEADER if no majority of
+ * the servers responds. With a single server, calls go to the configured address without waiting
+ * for a FIND_LEADER reply.
  */
 public final class LeaderFinder implements RpcClient {
     private static final Logger LOG = LoggerFactory.getLogger(LeaderFinder.class);
 
-    /** Pause between two questions to a server during a search. */
+    /** Interval between two polls of a server while searching for the leader. */
     private static final long SEARCH_NS = 100_000_000;
 
-    /** A search that takes longer is no election. It goes on with the pause {@link #WATCH_NS}. */
+    /**
+     * A search that takes longer than this is not an ordinary election, so it slows to the interval
+     * {@link #WATCH_NS}.
+     */
     private static final long QUICK_NS = 30_000_000_000L;
 
-    /** Pause between two looks at the leader's connection. */
+    /** Interval between two checks of the connection to the leader. */
     private static final long WATCH_NS = 250_000_000;
 
-    /** Pause between two questions to the leader of a group. They bring changes of the members. */
+    /** Interval between two polls of a group's leader. The replies report membership changes. */
     private static final long POLL_NS = 750_000_000;
 
     /**
-     * The other servers are asked when the leader has not answered a question for this long, or for
-     * up to twice as long. No election is quicker.
+     * The other servers are polled once the leader has left a poll unanswered for a random time
+     * between this and twice this. No election is faster than that.
      */
     private static final long SILENCE_NS = 500_000_000;
 
-    /** Longest pause between two questions while the followers name the silent leader. */
+    /** Maximum backoff between two polls while the followers still name the unresponsive leader. */
     private static final long BACKOFF_NS_MAX = 1_000_000_000;
 
-    /** A connection to a follower is closed after this time without a question. */
+    /** A connection to a follower is closed after this time without a poll. */
     private static final long IDLE_NS = 10_000_000_000L;
 
     /** A call waits this long for a majority. A server that restarts is often back by then. */
     private static final long MAJORITY_NS = 3_000_000_000L;
 
-    /** Servers with old lists may name different members. */
+    /**
+     * Limit on the known addresses. Servers with outdated member lists may name different members.
+     */
     private static final int ADDRESSES_MAX = 64;
 
     private final RpcTransport transport;
@@ -77,10 +84,12 @@ public final class LeaderFinder implements RpcClient {
     private final LeaderChoice<ServerAddress> choice = new LeaderChoice<>();
     private final ArrayDeque<LeaderCall> waiting = new ArrayDeque<>();
 
-    /** Differs between processes, so that they do not all connect to the followers at once. */
+    /**
+     * Randomized per process, so that the processes do not all connect to the followers at once.
+     */
     private final long silenceNs = SILENCE_NS + ThreadLocalRandom.current().nextLong(SILENCE_NS);
 
-    /** Gets new calls. Null: they wait. */
+    /** The server that receives new calls, or null while they must wait. */
     private volatile @Nullable ServerAddress route;
 
     /** The last server that got calls. */
@@ -95,12 +104,13 @@ public final class LeaderFinder implements RpcClient {
     private boolean closed;
 
     /**
-     * Begins to look for the leader. The finder is closed with the transport.
+     * Starts searching for the leader. The finder is closed together with the transport.
      *
-     * @param host with the port: the configured address
-     * @param certificate of this process; the {@link MemberList} is beside it
-     * @param blocking writes that list
-     * @param incoming takes the calls of the leader
+     * @param host the configured address, together with the port
+     * @param certificate the certificate file of this process; the {@link MemberList} is stored
+     *     next to it
+     * @param blocking executor that writes that list
+     * @param incoming handles calls from the leader
      */
     public LeaderFinder(
             RpcTransport transport,
@@ -122,18 +132,24 @@ public final class LeaderFinder implements RpcClient {
         loop.execute(this::start);
     }
 
-    /** The same for a process that takes no calls of the leader. */
+    /** Starts searching for the leader, for a process that accepts no calls from it. */
     public LeaderFinder(
             RpcTransport transport, String host, int port, Path certificate, Executor blocking) {
         this(transport, host, port, certificate, blocking, RpcTransport::takeNoCall);
     }
 
-    /** Sets what runs when the incarnation changes. It runs on the event loop and must not wait. */
+    /**
+     * Sets the action to run when the leader's incarnation changes. It runs on the event loop and
+     * must not block.
+     */
     public void onNewLeader(Runnable action) {
         onNewLeader = action;
     }
 
-    /** The leader's last answer; without a leader, that of any server. Empty before the first. */
+    /**
+     * Returns the leader's last FIND_LEADER reply or, if there is no leader, that of any server. It
+     * is empty until the first reply.
+     */
     public FindLeaderReply view() {
         return view;
     }
@@ -221,7 +237,9 @@ public final class LeaderFinder implements RpcClient {
 
     // ---- event loop ----
 
-    /** The question goes first, so that even the shortest command learns the members. */
+    /**
+     * Sends FIND_LEADER before any call, so that even the shortest command learns the member list.
+     */
     private void start() {
         onTick();
         route = isAlone() ? configured : null;
@@ -246,12 +264,15 @@ public final class LeaderFinder implements RpcClient {
     private void onNotLeader(LeaderCall call, ServerAddress at) {
         onLost(at);
         if (at.equals(route)) {
-            route = null; // The single server's next answer lets the calls go on.
+            route = null; // Calls resume with the single server's next reply.
         }
         sendOrWait(call);
     }
 
-    /** The connection stays: a leader may say NOT_LEADER for a moment, and then go on. */
+    /**
+     * Forgets the server as leader but keeps the connection, because a leader may reply NOT_LEADER
+     * briefly and then resume.
+     */
     private void onLost(ServerAddress server) {
         if (server.equals(choice.leader())) {
             choice.onLost(server);
@@ -294,8 +315,9 @@ public final class LeaderFinder implements RpcClient {
     }
 
     /**
-     * A leader that its followers still name is only slow. Hundreds of processes must not flood
-     * them.
+     * Returns the delay until the next poll. It backs off while the followers still name the
+     * leader, because that leader is merely slow and hundreds of processes must not flood the
+     * followers.
      */
     private long searchPauseNs(@Nullable ServerAddress leader) {
         long searchedNs = System.nanoTime() - foundNs;
@@ -311,7 +333,8 @@ public final class LeaderFinder implements RpcClient {
     }
 
     private void watch(ServerAddress leader) {
-        // A server with a local log closes its connections before it gets a peer.
+        // A server with a local log needs no polling, because it closes its connections before it
+        // gets a peer.
         if (!view.getGroup().isEmpty()) {
             leader.ask(POLL_NS, this::onAnswer);
         }
@@ -331,7 +354,7 @@ public final class LeaderFinder implements RpcClient {
         if (answer != null && choice.onAnswer(from, answer.getGroup(), answer.getIncarnation())) {
             follow(from, answer, last != 0 && last != choice.incarnation());
         } else if (choice.leader() != null) {
-            // The silent leader may be gone, and its successor may be a new member.
+            // The unresponsive leader may be gone, and its successor may be a new member.
             addAddresses(answer == null ? List.of() : answer.getMembersList());
         } else if (before != null) {
             onLeaderGone();
@@ -349,7 +372,8 @@ public final class LeaderFinder implements RpcClient {
             }
         }
         boolean starts = answer != null && answer.getIncarnation() == 0;
-        // The calls to a single server that is down fail by themselves.
+        // Calls to a single server that is down need not wait here, because they fail on their
+        // own.
         route = isAlone() && !starts ? configured : null;
         sendWaiting();
     }
@@ -361,7 +385,8 @@ public final class LeaderFinder implements RpcClient {
             LOG.info("The metadata server {} at {} leads", answer.getLeader(), leader);
         }
         used = leader;
-        // A single server's own address is of no use to a process that reaches it otherwise.
+        // A single server's own address is useless to a process that reaches it through another
+        // address.
         boolean single = answer.getGroup().isEmpty() && leader.equals(configured);
         members = single ? List.of() : StoredMembers.addresses(answer.getMembersList());
         stored.keep(members);
@@ -387,7 +412,7 @@ public final class LeaderFinder implements RpcClient {
         }
     }
 
-    /** Returns the addresses that are new. */
+    /** Adds the members' addresses, and returns those that were not known yet. */
     private List<ServerAddress> addAddresses(List<MetadataMember> named) {
         List<ServerAddress> added = new ArrayList<>();
         for (MetadataMember each : StoredMembers.addresses(named)) {
@@ -437,7 +462,11 @@ public final class LeaderFinder implements RpcClient {
         waiting.removeIf(LeaderCall::isDone);
     }
 
-    /** The stored list may be stale, so the configured address always gets its chance. */
+    /**
+     * Returns whether the configured address is still untried and is not in the member list. The
+     * stored list may be stale, so that address is always tried before a majority is declared
+     * missing.
+     */
     private boolean mayStillAnswer() {
         return configured.isUntried()
                 && members.stream()

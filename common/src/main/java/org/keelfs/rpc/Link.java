@@ -31,16 +31,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * An established connection with calls in both directions. Confined to its event loop, except for
- * the methods marked "any thread".
+ * An established connection over which both sides can make calls. It matches replies to calls,
+ * dispatches requests to the handler, applies back-pressure, and detects a dead peer with pings.
+ * Confined to its event loop, except for the methods marked "any thread".
  */
 final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
-    /* Sending: frames wait here while the channel has no room. They are not encrypted yet, and can
-     * be dropped when their deadline passes. Frames that are ready together are flushed together.
-     *
-     * Back-pressure: each side limits the bytes of its own unanswered calls, and answers BUSY when
-     * the peer goes above a second limit. No side ever stops reading. So replies, cancels and pings
-     * always get through, and two sides that call each other cannot wait for each other.
+    /*
+     * Sending: frames queue here while the channel is not writable. They are not encrypted yet, so
+     * they can be dropped when their deadline passes. Frames that are ready together are flushed
+     * together. Back-pressure: each side limits the bytes of its own outstanding calls, and
+     * replies BUSY when the peer exceeds a second limit. Neither side ever stops reading, so
+     * replies, cancellations and pings always get through, and two sides that call each other
+     * cannot deadlock.
      */
     private static final Logger LOG = LoggerFactory.getLogger(Link.class);
 
@@ -51,12 +53,15 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
     private static final int FRAME_CHECKS_MAX = 20;
 
     /**
-     * Refusals take memory too. A connection is closed when more than this many times {@link
-     * RpcConfig#incomingCallsMax} answers wait for a peer that does not read them.
+     * Refusals take memory too, so a connection is closed when more than this many times {@link
+     * RpcConfig#incomingCallsMax} replies are queued for a peer that does not read them.
      */
     private static final int UNREAD_FACTOR = 2;
 
-    /** A peer is answered BUSY before its share for replies is used up. Running calls need this. */
+    /**
+     * New requests get BUSY once less than this remains of the peer's reply budget, because calls
+     * that are already running still need memory for their replies.
+     */
     private static final int REPLIES_RESERVE_BYTES = 2 * FrameCodec.FRAME_BYTES_MAX;
 
     private final Channel channel;
@@ -125,12 +130,12 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
         return budgets;
     }
 
-    /** {@link RpcTransport#checks}. */
+    /** Returns the result of {@link RpcTransport#checks} for the peer's role. */
     boolean isChecked() {
         return checked;
     }
 
-    /** Of long frames, in either direction. */
+    /** Returns the transfer progress of long frames in either direction. */
     TransferProgress progress() {
         return progress;
     }
@@ -217,7 +222,7 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
         };
     }
 
-    /** Ends a call whose caller does not wait any more. */
+    /** Ends a call without a reply, because its caller is no longer waiting. */
     void abandon(IncomingCall call) {
         onLoop(() -> end(call));
     }
@@ -265,7 +270,10 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
         }
     }
 
-    /** Sends a frame together with those of the tasks that the event loop already has. */
+    /**
+     * Queues a frame. The write is deferred, so that it is batched with frames from the tasks
+     * already queued on the event loop.
+     */
     private void send(Supplier<@Nullable EncodedFrame> frame) {
         ready.add(frame);
         if (!writesSoon) {
@@ -315,7 +323,7 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
         return true;
     }
 
-    /** Whether a call of this side is unanswered. */
+    /** Returns whether any outgoing call still awaits its reply. */
     boolean hasCalls() {
         return !calls.isEmpty();
     }
@@ -328,7 +336,10 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
         sendControl(RpcHeader.newBuilder().setKind(RpcHeader.Kind.CANCEL).setId(id).build());
     }
 
-    /** Left out while other frames wait. The peer then sees those arrive, or reads nothing. */
+    /**
+     * Sends a PROGRESS frame unless other frames are queued. In that case the peer either sees
+     * those arrive or is not reading at all.
+     */
     private void sendProgress(long id) {
         if (ready.isEmpty()) {
             sendControl(RpcHeader.newBuilder().setKind(RpcHeader.Kind.PROGRESS).setId(id).build());
@@ -438,8 +449,8 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
     }
 
     /**
-     * Ends this burst of reads. A burst may have 70,000 small calls, and other connections would
-     * wait for all of them.
+     * Ends the current burst of reads. A burst may contain 70,000 small calls, and other
+     * connections would have to wait for all of them.
      */
     private void letOthersRead() {
         if (channel.config().isAutoRead()) {
@@ -479,7 +490,10 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
         call.fail(RpcStatus.values()[status], FrameCodec.errorOf(header));
     }
 
-    /** Only the receiver sees a frame move: the sender's socket takes megabytes at once. */
+    /**
+     * Reports to the sender that its long frame is still arriving. Only the receiver can see this,
+     * because the sender's socket buffer accepts megabytes at once.
+     */
     private void onSlowFrame() {
         onProgress(0);
         sendProgress(0);
@@ -491,7 +505,7 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
             call.onProgress();
         } else if (id == 0) {
             progress.note();
-            if (role() != Role.CLIENT) { // A slow mount says nothing about a server's line.
+            if (role() != Role.CLIENT) { // A slow mount says nothing about a server's uplink.
                 progressOfProcess.note();
             }
         }
@@ -519,7 +533,7 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
                                 frame.payloadLength()));
     }
 
-    // ---- event loop: life ----
+    // ---- event loop: lifecycle ----
 
     @Override
     public void handlerAdded(ChannelHandlerContext ctx) {
@@ -534,10 +548,11 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
     }
 
     /**
-     * A side that sent nothing for a while sends a PING, whatever it receives. So silence means a
-     * dead peer or a cut network, and never a slow link that is busy in the other direction. The
-     * method counts checks and not time: a process that was stopped itself must not take its peers
-     * for dead.
+     * Sends a PING if this side has sent nothing for a while, and closes the connection if the peer
+     * has been unresponsive for too long. Each side pings regardless of what it receives, so a lack
+     * of traffic means a dead peer or a network failure, never a slow link that is busy in the
+     * other direction. The method counts checks instead of elapsed time, so that a process that was
+     * itself paused does not consider its peers dead.
      */
     private void checkAlive() {
         if (!wroteSinceCheck) {
@@ -561,12 +576,13 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
     private void closeAs(String reason) {
         warn(reason, this + " " + reason + ": closing the connection");
         closeReason = "the peer " + reason;
-        // The close may take seconds. A peer that floods would begin one more close with each call.
+        // Closing may take seconds. Discard further input, because a flooding peer would otherwise
+        // trigger another close with each call.
         decoder.skipRest();
         var _ = channel.close();
     }
 
-    /** Limited for each fault, over all connections with one certificate. */
+    /** Logs a warning, rate-limited per fault across all connections with the same certificate. */
     private void warn(String fault, String line) {
         log.say(List.of(identity.fingerprint(), fault), line);
     }

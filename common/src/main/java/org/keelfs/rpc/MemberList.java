@@ -10,22 +10,28 @@ import org.keelfs.base.AtomicFile;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 
 /**
- * The metadata servers that a process has last heard of, in a text file. With this list a process
- * finds the cluster when the server of its configuration is gone. Each line has a name, a host and
- * a port.
+ * Stores the last known list of metadata servers in a text file, so that a process can still find
+ * the cluster when the server in its configuration is gone. Each line has a name, a host and a
+ * port.
  */
 public final class MemberList {
     private static final Pattern LINE = Pattern.compile("(?m)^([^#\\s]\\S*) (\\S+) ([0-9]{1,5})$");
 
     private MemberList() {}
 
-    /** The list of the process with this certificate: NAME.members beside NAME.crt. */
+    /**
+     * Returns the path of the list for the process with this certificate: NAME.members next to
+     * NAME.crt.
+     */
     public static Path fileBeside(Path certificate) {
         String name = String.valueOf(certificate.getFileName()).replaceFirst("\\.crt$", "");
         return certificate.resolveSibling(name + ".members");
     }
 
-    /** The members with name, host and port. Empty without the file. Bad lines are left out. */
+    /**
+     * Reads the name, host and port of each member. Returns an empty list if the file does not
+     * exist, and skips malformed lines.
+     */
     public static List<MetadataMember> read(Path file) throws IOException {
         if (!Files.exists(file)) {
             return List.of();

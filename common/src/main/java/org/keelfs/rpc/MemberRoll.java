@@ -4,7 +4,10 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Counts which metadata servers answer while none of them leads. Not thread-safe. */
+/**
+ * Tallies which metadata servers respond while there is no leader, in order to decide whether
+ * waiting calls should fail and with which message. Not thread-safe.
+ */
 final class MemberRoll {
     private final List<String> answering = new ArrayList<>();
     private final List<String> silent = new ArrayList<>();
@@ -15,7 +18,8 @@ final class MemberRoll {
     private @Nullable String limit;
 
     /**
-     * @param failure of the last question; null after an answer, or while the first one is open
+     * @param failure the failure of the last poll; null after a reply, or while the first poll is
+     *     outstanding
      */
     void add(String name, String address, boolean answers, @Nullable RpcException failure) {
         (answers ? answering : silent).add(name + " (" + address + ")");
@@ -34,7 +38,10 @@ final class MemberRoll {
         return failed > 0 && 2 * failed >= size();
     }
 
-    /** Not null when most servers refuse this process, for example for a revoked certificate. */
+    /**
+     * Returns the refusal if a majority of the servers refuses this process, for example because
+     * its certificate is revoked, and otherwise null.
+     */
     @Nullable RpcException refusal() {
         return 2 * refusals.size() > size() ? refusals.getFirst() : null;
     }
@@ -43,7 +50,7 @@ final class MemberRoll {
         return answering.size() + silent.size();
     }
 
-    /** One line for people. */
+    /** Returns a one-line explanation for the user. */
     @Override
     public String toString() {
         String problem =

@@ -7,13 +7,13 @@ import io.netty.channel.ChannelPromise;
 import java.util.ArrayDeque;
 
 /**
- * Passes long frames on to TLS in pieces, as fast as the socket takes them. Confined to the event
+ * Feeds long frames to TLS in pieces, as fast as the socket accepts them. Confined to the event
  * loop.
  *
- * <p>TLS encrypts all that it has at each flush. Whole frames would leave the processor's cache
- * before the socket copies them, and Netty would allocate and clear arena chunks for them again and
- * again. The channel is not writable while pieces wait here, so {@link Link} holds further frames
- * back.
+ * <p>TLS encrypts everything it has at each flush. Whole frames would be evicted from the CPU cache
+ * before the socket copies them, and Netty would repeatedly allocate and zero arena chunks for
+ * them. The channel is not writable while pieces are queued here, so {@link Link} holds further
+ * frames back.
  */
 final class PacedWriter extends ChannelDuplexHandler {
     /** Bytes between two flushes. Their TLS records fit into an L2 cache. */
@@ -40,7 +40,7 @@ final class PacedWriter extends ChannelDuplexHandler {
     @Override
     public void channelWritabilityChanged(ChannelHandlerContext ctx) {
         if (passing) {
-            return; // The loop goes on by itself, and further frames have to wait for it.
+            return; // The loop in pass() continues, and further frames must wait for it.
         }
         if (!waiting.isEmpty()) {
             pass(ctx);
@@ -69,7 +69,7 @@ final class PacedWriter extends ChannelDuplexHandler {
 
     private void passPiece(ChannelHandlerContext ctx) {
         Unwritten first = waiting.getFirst();
-        // A short rest goes with the piece before it.
+        // A short remainder is sent with the preceding piece.
         boolean isLast = first.bytes.readableBytes() <= PIECE_BYTES + PIECE_BYTES / 4;
         ByteBuf piece =
                 isLast ? waiting.remove().bytes : first.bytes.readRetainedSlice(PIECE_BYTES);
@@ -77,7 +77,7 @@ final class PacedWriter extends ChannelDuplexHandler {
         var _ = ctx.write(piece, isLast ? first.promise : ctx.voidPromise());
     }
 
-    /** Answers that were written before a close are still sent. */
+    /** Sends the replies that were written before the close, and then closes. */
     @Override
     public void close(ChannelHandlerContext ctx, ChannelPromise promise) {
         passAll(ctx);

@@ -7,8 +7,8 @@ import io.netty.buffer.UnpooledDirectByteBuf;
 import org.keelfs.buffer.PayloadBuffer;
 
 /**
- * A payload as a buffer of Netty, without a copy. Its last release gives one count of the payload
- * back.
+ * Wraps a payload as a Netty buffer without copying it. The buffer's last release drops one
+ * reference to the payload.
  */
 final class PayloadByteBuf extends UnpooledDirectByteBuf {
     private final PayloadBuffer payload;
@@ -18,7 +18,7 @@ final class PayloadByteBuf extends UnpooledDirectByteBuf {
         this.payload = payload;
     }
 
-    /** Takes over one count. */
+    /** Wraps the payload, taking ownership of one reference to it. */
     static ByteBuf of(ByteBufAllocator allocator, PayloadBuffer payload) {
         if (payload instanceof FramePayload frame) {
             return frame.toByteBuf();

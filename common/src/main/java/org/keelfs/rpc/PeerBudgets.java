@@ -5,15 +5,16 @@ import org.keelfs.base.FairBudget;
 import org.keelfs.base.OpenFiles;
 
 /**
- * What the peers of a transport share. A peer is the subject of a certificate: further connections
- * and renewed certificates give it no further share. Thread-safe.
+ * The resource budgets that all peers of a transport share, so that no single peer can exhaust the
+ * process's connections or memory. A peer is identified by the subject of its certificate, so
+ * opening more connections or renewing the certificate does not enlarge its share. Thread-safe.
  *
- * @param connections accepted TCP connections whose certificate is good
- * @param quicConnections the same for QUIC
- * @param strangersMax connections of one port that have not greeted yet
+ * @param connections accepted TCP connections with a valid certificate
+ * @param quicConnections accepted QUIC connections with a valid certificate
+ * @param strangersMax maximum number of connections per port that have not completed the handshake
  * @param unfinishedFrames direct memory of frames that are being received
- * @param requests heap of decoded requests, until they are answered
- * @param replies direct memory of the bodies of replies, until they are written to the socket
+ * @param requests heap of decoded requests, until they are replied to
+ * @param replies direct memory of reply bodies, until they are written to the socket
  */
 record PeerBudgets(
         FairBudget connections,
@@ -22,22 +23,34 @@ record PeerBudgets(
         FairBudget unfinishedFrames,
         FairBudget requests,
         FairBudget replies) {
-    /** Heap for each connection that a process takes. An idle one needs a quarter of this. */
+    /**
+     * Heap budgeted for each connection that a process accepts. An idle one needs a quarter of
+     * this.
+     */
     private static final int CONNECTION_BYTES = 24 << 10;
 
-    /** Each has a TLS handshake of some 50 kB outside of the heap; with QUIC, 700 kB at worst. */
+    /**
+     * Limit on unauthenticated connections. Each holds about 50 kB off-heap for its TLS handshake,
+     * or with QUIC up to 700 kB.
+     */
     private static final int STRANGERS_MAX = 512;
 
     /**
-     * Behind a lost packet, each may hold its flow control window outside of the heap: 16 MiB at
-     * most.
+     * Limit on QUIC connections. After a lost packet, each may buffer its whole flow control window
+     * off-heap, up to 16 MiB.
      */
     private static final int QUIC_CONNECTIONS_MAX = 256;
 
-    /** One peer gets half, and that must be enough for the longest message. */
+    /**
+     * Minimum size of the request budget. One peer gets at most half, which must be enough for the
+     * longest message.
+     */
     private static final long REQUESTS_BYTES_MIN = 33 << 20;
 
-    /** By the limits of this process. Three eighths of its descriptors stay for its files. */
+    /**
+     * Derives the budgets from the limits of this process. Three eighths of its file descriptors
+     * remain for files.
+     */
     static PeerBudgets ofThisProcess() {
         long heap = Runtime.getRuntime().maxMemory();
         long direct = PlatformDependent.estimateMaxDirectMemory();

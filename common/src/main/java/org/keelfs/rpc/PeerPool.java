@@ -12,7 +12,10 @@ import org.keelfs.base.Endpoints;
 import org.keelfs.base.TransferProgress;
 import org.keelfs.buffer.PayloadBuffer;
 
-/** The connections to one peer. Thread-safe. */
+/**
+ * A pool of connections to one peer. Each call uses the connection with the fewest bytes in flight.
+ * Thread-safe.
+ */
 final class PeerPool implements RpcClient {
     private final RpcTransport transport;
     private final String address;

@@ -26,17 +26,22 @@ import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
 /**
- * One connection of a pool. It is connected, connecting, or broken and waiting for the next
- * attempt. Confined to its event loop, except for the methods marked "any thread".
+ * Manages one outgoing connection of a pool. It connects on demand, queues calls while connecting,
+ * and backs off exponentially after a failure; calls made during the backoff fail at once. Confined
+ * to its event loop, except for the methods marked "any thread".
  */
 final class PeerSlot {
     private static final Logger LOG = LoggerFactory.getLogger(PeerSlot.class);
 
-    /** The parts of a cluster start and stop together, within this time of each other. */
+    /**
+     * An outage shorter than this is not logged as a warning, because the processes of a cluster
+     * start and stop within this time of each other.
+     */
     private static final long ABSENT_NS = 15_000_000_000L;
 
     /**
-     * Intervals of the pings without a call after which a connection is idle: a minute by default.
+     * A connection is idle after this many ping intervals without a call, which is a minute by
+     * default.
      */
     private static final int IDLE_PINGS = 20;
 
@@ -59,24 +64,25 @@ final class PeerSlot {
     private volatile boolean isUsed;
     private volatile boolean isIdle;
 
-    /** An attempt to connect that is under way. */
+    /** A connection attempt in progress. */
     private static final class Attempt {
         private @Nullable Channel channel;
     }
 
     /**
-     * The last failed attempt.
+     * The last failed connection attempt.
      *
-     * @param count of attempts that failed in a row
+     * @param count number of consecutive failed attempts
      * @param sinceNs when the first of them failed
      * @param retryNs when the next attempt may begin
-     * @param level at which it was logged
+     * @param level the level at which it was logged
      */
     private record Failure(
             int count, long sinceNs, long retryNs, RpcStatus status, String reason, Level level) {}
 
     /**
-     * @param unreachableBackoffMs longest pause before the next attempt, unless the peer refused
+     * @param unreachableBackoffMs maximum backoff before the next attempt, unless the peer refused
+     *     the connection
      */
     PeerSlot(
             RpcTransport transport,
@@ -108,12 +114,12 @@ final class PeerSlot {
         return current == null ? TransferProgress.NONE : current.progress();
     }
 
-    /** The present connection, or null. */
+    /** Returns the current connection, or null. */
     @Nullable Link link() {
         return link;
     }
 
-    /** {@link RpcClient#quicFailure}. */
+    /** Implements {@link RpcClient#quicFailure} for this connection. */
     @Nullable String quicFailure() {
         Failure last = lastFailure;
         return last == null || config.kind() != TransportKind.QUIC ? null : last.reason;
@@ -296,8 +302,9 @@ final class PeerSlot {
     }
 
     /**
-     * Otherwise each node would keep the connections of all mounts. A connection first leaves its
-     * slot, and is closed one ping later: another thread may just have chosen it for a call.
+     * Closes the connection once it is idle, because each storage node would otherwise hold
+     * connections from all mounts. The connection is first removed from its slot and closed one
+     * ping interval later, because another thread may just have chosen it for a call.
      */
     private void closeWhenIdle(Link up) {
         var idlePings = new AtomicInteger();
@@ -352,7 +359,10 @@ final class PeerSlot {
         }
     }
 
-    /** A short absence is no fault. A refusal does not end by itself. */
+    /**
+     * Returns the log level for a failed attempt. A short outage is normal, whereas a refusal will
+     * not go away by itself.
+     */
     static Level levelOf(RpcStatus status, long failingNs) {
         return status == RpcStatus.UNREACHABLE && failingNs < ABSENT_NS ? Level.INFO : Level.WARN;
     }
@@ -361,7 +371,10 @@ final class PeerSlot {
         return expected.label() + " at " + Endpoints.of(host, port);
     }
 
-    /** Doubles with each failure up to the limit, with a jitter of half of it. */
+    /**
+     * Returns the backoff, which doubles with each failure up to the limit. Up to half of it is
+     * removed as random jitter.
+     */
     private long backoffMs(int failures, boolean refused) {
         int maxMs = refused ? config.backoffMaxMs() : unreachableBackoffMs;
         int doublings = Math.min(failures - 1, 20);
@@ -370,8 +383,9 @@ final class PeerSlot {
     }
 
     /**
-     * Ends the connection and its calls now. The next call connects again. The socket is closed
-     * below TLS, which would wait for a stopped peer and deliver its messages meanwhile.
+     * Closes the connection and fails its calls immediately. The next call reconnects. The socket
+     * is closed below the TLS layer, because TLS would wait for a paused peer and keep delivering
+     * its messages until then.
      */
     void abort(String reason) {
         Link current = link;

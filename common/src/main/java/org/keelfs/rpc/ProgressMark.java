@@ -2,9 +2,9 @@ package org.keelfs.rpc;
 
 import org.keelfs.base.TransferProgress;
 
-/** The time of the last progress. Thread-safe. */
+/** Records when a transfer last made progress. Thread-safe. */
 final class ProgressMark implements TransferProgress {
-    /** 0 before the first progress. */
+    /** Time of the last progress, or 0 if there has been none. */
     private volatile long lastNs;
 
     void note() {

@@ -9,17 +9,17 @@ import java.util.concurrent.TimeUnit;
 import org.keelfs.base.FairBudget;
 
 /**
- * Ends a connection that sends much more than its stream delivers. Flow control counts offsets, but
- * the codec keeps a whole frame for one new byte behind a gap (RFC 9000, section 21.7). Confined to
- * the event loop.
+ * Closes a QUIC connection whose peer sends far more bytes than its stream delivers. Flow control
+ * does not bound this memory, because it counts stream offsets, whereas the codec buffers a whole
+ * frame for a single new byte after a gap (RFC 9000, section 21.7). Confined to the event loop.
  */
 final class QuicBacklog extends ChannelInboundHandlerAdapter {
-    /** The largest window of flow control, and half as much again. */
+    /** 1.5 times the largest flow control window. */
     private static final long BYTES_MAX = 24 << 20;
 
     /**
-     * Headers and acknowledgements take this part of the bytes of a stream at most, and this much
-     * for a short message.
+     * Headers and acknowledgements add at most the reciprocal of this to the bytes of a stream,
+     * plus {@code MESSAGE_BYTES} for a short message.
      */
     private static final int OVERHEAD_SHARE = 8;
 
@@ -29,7 +29,7 @@ final class QuicBacklog extends ChannelInboundHandlerAdapter {
 
     private long explainedBytes;
 
-    /** What this connection counts in the budget of its port. */
+    /** The bytes that this connection currently charges to the budget of its port. */
     private long heldBytes;
 
     private String holder = "";
@@ -49,7 +49,8 @@ final class QuicBacklog extends ChannelInboundHandlerAdapter {
     }
 
     /**
-     * Takes the bytes of all datagrams of the connection so far. A peer saves no credit for later.
+     * Returns whether the backlog is too large, given the total bytes of all datagrams of the
+     * connection so far. A peer cannot save up unused allowance for later.
      *
      * @param peer the name in the certificate
      */
@@ -65,7 +66,7 @@ final class QuicBacklog extends ChannelInboundHandlerAdapter {
         return heldBytes > BYTES_MAX || !hasRoom;
     }
 
-    /** Looks at the connection until it ends. */
+    /** Checks the backlog periodically until the connection closes. */
     void watch(QuicChannel connection, Handshake handshake, FairBudget budget) {
         Runnable look =
                 () -> {

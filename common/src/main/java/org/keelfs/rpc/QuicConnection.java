@@ -16,8 +16,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes a QUIC connection behave like a TCP connection. The connection has one stream, and both end
- * together. A second stream would let a recall overtake its grant. Confined to the event loop.
+ * Makes a QUIC connection behave like a TCP connection. The connection has exactly one stream, and
+ * both close together. A second stream would allow a lease recall to overtake the grant of that
+ * lease. Confined to the event loop.
  */
 final class QuicConnection extends ChannelDuplexHandler {
     private static final Logger LOG = LoggerFactory.getLogger(QuicConnection.class);
@@ -115,8 +116,8 @@ final class QuicConnection extends ChannelDuplexHandler {
     }
 
     /**
-     * The close is a task of its own. Inside of a callback, the codec would send nothing, and would
-     * free state that it still uses.
+     * Defers the close to a separate task, because inside a callback the codec would send nothing
+     * and would free state that it is still using.
      */
     @Override
     public void close(ChannelHandlerContext ctx, ChannelPromise promise) {

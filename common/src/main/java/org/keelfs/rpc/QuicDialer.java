@@ -40,7 +40,10 @@ final class QuicDialer extends ChannelOutboundHandlerAdapter {
         this.handler = new QuicConnection(transport, handshake);
     }
 
-    /** Begins to connect. The future is that of the socket; the handshake learns the rest. */
+    /**
+     * Starts connecting. The returned future covers only the UDP socket; the later outcome is
+     * reported to the handshake.
+     */
     static ChannelFuture dial(
             RpcTransport transport, EventLoop loop, InetSocketAddress server, Handshake handshake) {
         var dialer = new QuicDialer(transport, server, handshake);
@@ -90,7 +93,7 @@ final class QuicDialer extends ChannelOutboundHandlerAdapter {
                         .addListener(done -> onConnected(done.cause()));
     }
 
-    /** The connection's last packet leaves first. */
+    /** Closes the socket in a later task, so that the connection's last packet is sent first. */
     private static void closeSoon(Channel socket) {
         socket.eventLoop()
                 .execute(

@@ -34,20 +34,22 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The UDP port of a server. Its sockets and connections are confined to one event loop.
+ * The UDP port on which a server accepts QUIC connections. Its sockets and connections are confined
+ * to one event loop.
  *
- * <p>A socket gets its codec with the first attempt to connect, so QUIC costs nothing until a
+ * <p>A socket gets its codec only at the first connection attempt, so QUIC costs nothing until a
  * client uses it.
  *
- * <p>The kernel would answer from any of the host's addresses on a wildcard socket, and clients and
- * firewalls drop such answers. So an attempt on a wildcard socket also binds one socket for each
- * address.
+ * <p>On a wildcard socket the kernel may reply from any of the host's addresses, and clients and
+ * firewalls drop such replies. A connection attempt on a wildcard socket therefore also binds one
+ * socket for each address.
  */
 final class QuicPort {
     private static final Logger LOG = LoggerFactory.getLogger(QuicPort.class);
 
     /**
-     * A shorter first datagram is dropped (RFC 9000, 14.1). So no answer is longer than its cause.
+     * A shorter first datagram is dropped (RFC 9000, 14.1), so that no response is longer than the
+     * datagram that caused it.
      */
     private static final int INITIAL_BYTES_MIN = 1200;
 
@@ -59,20 +61,24 @@ final class QuicPort {
     /** The bit of the first byte that marks a long header. Only a handshake has such packets. */
     private static final int LONG_HEADER = 0x80;
 
-    /** Place of the destination id in a long header, and the length of the ids of this server. */
+    /**
+     * Offset of the destination connection id in a long header, and the length of this server's
+     * ids.
+     */
     private static final int ID_OFFSET = 6;
 
     private static final int ID_BYTES = 20;
 
-    /** Least pause between two looks at the host's addresses. */
+    /** Minimum interval between two scans of the host's addresses. */
     private static final long SCAN_NS = 1_000_000_000L;
 
     /** Further addresses of the host are served by the wildcard socket. */
     private static final int SOCKETS_MAX = 64;
 
     /**
-     * Datagrams of one connection's handshake; an honest one needs 4 kB. The codec keeps each piece
-     * that arrives out of order, in up to twenty times its size.
+     * Limit on the total size of one connection's handshake datagrams; a legitimate handshake needs
+     * 4 kB. The codec buffers each piece that arrives out of order, using up to twenty times its
+     * size.
      */
     static final int HANDSHAKE_BYTES_MAX = 32 << 10;
 
@@ -100,7 +106,7 @@ final class QuicPort {
     ChannelFuture bind(InetAddress host) {
         var socket = new EpollDatagramChannel();
         socket.config().setReusePort(address.getAddress().isAnyLocalAddress());
-        // A send that fails concerns one client, whose connection ends by its silence.
+        // A failed send affects only one client, whose connection will then time out.
         var udp = new QuicSocket(socket, transport.allocator(), e -> LOG.debug("UDP fails", e));
         socket.pipeline().addLast(udp, new Gate(udp, host.isAnyLocalAddress()));
         sockets.put(host, socket);
@@ -168,7 +174,9 @@ final class QuicPort {
                 .build();
     }
 
-    /** Frees the port, and waits for that. Not on the event loop. */
+    /**
+     * Closes the sockets and waits until the port is free. Must not be called on the event loop.
+     */
     void close() {
         closed = true;
         while (!sockets.isEmpty()) {
@@ -183,7 +191,7 @@ final class QuicPort {
         }
     }
 
-    /** Sees each datagram of one socket before the codec. */
+    /** Filters the datagrams of one socket before they reach the codec. */
     private final class Gate extends ChannelInboundHandlerAdapter {
         private final QuicSocket udp;
         private final boolean wildcard;
@@ -211,7 +219,10 @@ final class QuicPort {
             }
         }
 
-        /** A connection above its limit gets no further datagram, and ends by its deadline. */
+        /**
+         * Passes a datagram to the codec. Handshake datagrams beyond the connection's limit are
+         * dropped, so that its handshake times out.
+         */
         private void pass(ChannelHandlerContext ctx, Object message, ByteBuf bytes) {
             int start = bytes.readerIndex();
             int length = bytes.readableBytes();
@@ -231,7 +242,10 @@ final class QuicPort {
             handshakeBytes.computeIfPresent(id, (_, before) -> before + length);
         }
 
-        /** Returns whether the socket has a codec now. */
+        /**
+         * Installs the codec on a connection attempt if necessary, and returns whether the socket
+         * now has one.
+         */
         private boolean onAttempt(ChannelHandlerContext ctx) {
             if (!Quic.isAvailable()) {
                 transport

@@ -36,16 +36,19 @@ final class QuicSocket extends ChannelDuplexHandler {
     private static final int READ_BYTES = 64 << 10;
 
     /**
-     * Datagrams that are read in a row. Then acknowledgements leave, and other sockets have their
-     * turn.
+     * Maximum number of datagrams read in a row, before acknowledgements are sent and other sockets
+     * get their turn.
      */
     private static final int READS_MAX = 128;
 
-    /** Holds 30 ms at 1 Gbit/s. The kernel cuts this size to net.core.rmem_max and wmem_max. */
+    /**
+     * Socket buffer size, enough for 30 ms at 1 Gbit/s. The kernel caps it at net.core.rmem_max and
+     * wmem_max.
+     */
     private static final int BUFFER_BYTES = 4 << 20;
 
     /**
-     * First flow control window. The codec doubles the window up to 16 MiB while it limits the
+     * Initial flow control window. The codec doubles it, up to 16 MiB, as long as it limits the
      * throughput.
      */
     private static final int WINDOW_BYTES = 1 << 20;
@@ -59,7 +62,7 @@ final class QuicSocket extends ChannelDuplexHandler {
     private boolean segments = true;
 
     /**
-     * @param onBroken learns that the peer's port is closed, or that the own address is gone
+     * @param onBroken called when the peer's port is closed or the local address has disappeared
      */
     QuicSocket(
             EpollDatagramChannel socket, ByteBufAllocator allocator, Consumer<Throwable> onBroken) {
@@ -79,8 +82,9 @@ final class QuicSocket extends ChannelDuplexHandler {
     }
 
     /**
-     * Sets the transport parameters. There is no idle timeout: {@link Link} detects a silent peer.
-     * With 20 ms and 2 % loss, BBR has twelve times the throughput of CUBIC.
+     * Sets the transport parameters. There is no idle timeout, because {@link Link} detects an
+     * unresponsive peer. BBR is used because it has twelve times the throughput of CUBIC with 20 ms
+     * of latency and 2 % loss.
      */
     static <B extends QuicCodecBuilder<B>> B configure(B codec) {
         return codec.congestionControlAlgorithm(QuicCongestionControlAlgorithm.BBR)
@@ -90,7 +94,9 @@ final class QuicSocket extends ChannelDuplexHandler {
                 .initialMaxStreamDataBidirectionalRemote(WINDOW_BYTES);
     }
 
-    /** Makes the packets for GSO, as long as the network device takes them. */
+    /**
+     * Returns an allocator that builds GSO packets for as long as the network device accepts them.
+     */
     SegmentedDatagramPacketAllocator segmentation() {
         return new SegmentedDatagramPacketAllocator() {
             @Override
@@ -108,8 +114,8 @@ final class QuicSocket extends ChannelDuplexHandler {
     }
 
     /**
-     * A full queue drops the packet, as a router does. Answers to strangers would otherwise take
-     * memory without limit.
+     * Drops the packet if the send queue is full, as a router does. Responses to unauthenticated
+     * peers could otherwise consume unlimited memory.
      */
     @Override
     public void write(ChannelHandlerContext ctx, Object packet, ChannelPromise promise) {
@@ -126,7 +132,8 @@ final class QuicSocket extends ChannelDuplexHandler {
         if (errno == EIO) {
             segments = false; // Before Linux 6.11, GSO needs a device that computes checksums.
         } else if (failure != null && errno != EPERM && errno != ENOBUFS) {
-            // Those two mean that a firewall or a queue of this host has dropped one packet.
+            // EPERM and ENOBUFS mean only that a firewall or a queue on this host dropped one
+            // packet.
             onBroken.accept(failure);
         }
     }

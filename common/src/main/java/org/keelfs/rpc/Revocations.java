@@ -7,17 +7,22 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
 
-/** Revoked certificates: refuses their holders and ends their connections. Thread-safe. */
+/**
+ * Enforces the list of revoked certificates: it refuses new connections that use them and closes
+ * the existing ones. Thread-safe.
+ */
 final class Revocations {
     /** Part of the protocol: from release 0.2.0 on, peers recognize a revocation by this text. */
     static final String REASON = "its certificate is revoked";
 
     private final Set<Link> links = ConcurrentHashMap.newKeySet();
 
-    /** By name in the certificate: certificates issued up to this time are revoked. */
+    /**
+     * Maps a common name to a time. Certificates with that name issued up to that time are revoked.
+     */
     private volatile Map<String, Long> revoked = Map.of();
 
-    /** Why a peer may not connect, or null. */
+    /** Returns the reason why the peer may not connect, or null if it may. */
     @Nullable String refusal(PeerIdentity identity) {
         Long until = revoked.get(identity.commonName());
         if (until == null || identity.issuedMs() > until) {

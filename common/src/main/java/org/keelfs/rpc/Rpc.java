@@ -33,16 +33,19 @@ public final class Rpc<Q extends Message, R extends Message> {
          */
         ROUTINE,
         /**
-         * The answer is BUSY until most nodes have registered. Only they can tell that the database
-         * is an older copy, in which a number may be used again, or a revocation is missing.
+         * The reply is BUSY until most storage nodes have registered. Only they can reveal that the
+         * database is an older copy, in which a number might be reused or a revocation be missing.
          */
         WAITS_FOR_NODES,
-        /** The reply describes the nodes. So the call waits briefly for them after a start. */
+        /**
+         * The reply describes the storage nodes, so after a server start the call waits briefly for
+         * them.
+         */
         REPORTS_ON_NODES,
 
         /**
-         * Most of the work comes after the first task. So a caller with a budget has one such call
-         * at a time.
+         * Most of the work happens after the call's first task, so a caller that is subject to a
+         * budget may run only one such call at a time.
          */
         ONE_AT_A_TIME
     }

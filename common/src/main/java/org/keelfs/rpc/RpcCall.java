@@ -12,11 +12,15 @@ import org.keelfs.base.CallTrace;
 import org.keelfs.base.TransferProgress;
 
 /**
- * An outgoing call, from its first byte to its end. Confined to its event loop, except for the
- * future: any thread may cancel it.
+ * The state of one outgoing call, from encoding until its reply, failure or cancellation. Its
+ * timeout measures the time without progress, so that a call does not fail merely because a link is
+ * slow. Confined to its event loop, except that any thread may cancel the future.
  */
 final class RpcCall {
-    /** Progress moves a deadline by this much at most, so no peer can hold a call for ever. */
+    /**
+     * Progress extends a deadline by at most this much, so that no peer can keep a call open
+     * forever.
+     */
     private static final long EXTENSION_MAX_NS = TimeUnit.MINUTES.toNanos(30);
 
     private final long id;
@@ -37,14 +41,14 @@ final class RpcCall {
     private @Nullable String connectFailure;
     private boolean settled;
 
-    /** When the call began, or the peer last said that it works on it. */
+    /** When the call began, or when the peer last reported that it is still working on it. */
     private long progressNs = beganNs;
 
     /**
-     * @param bytesInFlight counter of unanswered bytes; this call's bytes are added already and
-     *     taken off at its end
-     * @param peer name and address for messages
-     * @param onReply takes a reply before the future completes
+     * @param bytesInFlight counter of the bytes in flight; this call's bytes are already added, and
+     *     are subtracted when it ends
+     * @param peer name and address for error messages
+     * @param onReply receives the reply before the future completes
      */
     RpcCall(
             long id,
@@ -86,14 +90,14 @@ final class RpcCall {
     }
 
     /**
-     * The call waits for a connection. A deadline before that reports this failure of the attempt
-     * before.
+     * Records that the call is waiting for a connection. If it times out before it has one, it
+     * reports this failure of the previous connection attempt.
      */
     void onConnecting(@Nullable String failure) {
         connectFailure = failure;
     }
 
-    /** Returns the frame, which is written now. */
+    /** Hands the frame over for writing. Returns null if the call has already ended. */
     @Nullable EncodedFrame takeFrame() {
         var taken = frame;
         frame = null;
@@ -124,12 +128,12 @@ final class RpcCall {
         }
     }
 
-    /** The peer still works on this call. */
+    /** Records that the peer is still working on this call. */
     void onProgress() {
         progressNs = System.nanoTime();
     }
 
-    /** From now on the call ends after a timeout without progress. */
+    /** Starts the timer that fails the call after a timeout without progress. */
     void watch() {
         if (timeout == null) {
             timeout = loop.schedule(this::onTimeout, leftNs(), TimeUnit.NANOSECONDS);
@@ -148,8 +152,9 @@ final class RpcCall {
     }
 
     /**
-     * Any slow frame counts: request or reply may wait behind it. So do those of other connections,
-     * as TCP may starve one connection of a full line for many seconds.
+     * Returns the time left until the timeout. Progress of any slow frame on the connection counts,
+     * because the request or reply may be queued after it. Progress on other connections counts
+     * too, because TCP may starve one connection on a saturated link for many seconds.
      */
     private long leftNs() {
         long nowNs = System.nanoTime();

@@ -11,26 +11,28 @@ import org.keelfs.buffer.PayloadBuffer;
 /** A receiver of calls: a pool of connections to one peer, or the other end of one connection. */
 public interface RpcCaller {
     /**
-     * Sends a call. Never blocks: when too many bytes wait for this peer, the call fails with BUSY.
+     * Sends a call. Never blocks: if too many bytes are already in flight to this peer, the call
+     * fails with BUSY.
      *
      * <p>The future completes on an event loop, which must not be blocked. Its value is an {@link
      * RpcReply} that the caller releases; its failure is an {@link RpcException}. Cancelling the
      * future cancels the call at the peer.
      *
-     * @param body of the call's request type
-     * @param payload sent behind the body, one piece after another, without a copy; the call takes
-     *     over one count of each, also when it fails
-     * @param timeoutMs from now, and anew from each progress of the connection; the peer learns it
-     *     too
+     * @param body a message of the call's request type
+     * @param payload buffers that are sent in order after the body, without copying; the call takes
+     *     ownership of one reference to each, even if it fails
+     * @param timeoutMs measured from now, and restarted whenever the connection makes progress; it
+     *     is also sent to the peer
      */
     CompletableFuture<RpcReply> call(
             Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs);
 
     /**
-     * The same without payload, for a caller that needs the order of messages.
+     * Sends a call without payload, for a caller that must process the reply in order with the
+     * other messages of the connection.
      *
-     * @param onReply takes the reply before the future completes, and before any later message of
-     *     the same connection is handled; on the event loop, which it must not block
+     * @param onReply receives the reply before the future completes, and before any later message
+     *     of the same connection is handled; it runs on the event loop and must not block
      */
     default CompletableFuture<RpcReply> call(
             Rpc<?, ?> method, MessageLite body, long timeoutMs, Consumer<RpcReply> onReply) {

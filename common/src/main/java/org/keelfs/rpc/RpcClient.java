@@ -4,10 +4,10 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.TransferProgress;
 
 /**
- * A pool of connections to one peer. The pool connects for the first call, and again after a
- * connection broke. Calls wait while the pool connects. When that fails, they end UNREACHABLE, or
- * REFUSED when a certificate is the reason. Further calls end in the same way, without waiting,
- * until the next attempt.
+ * A pool of connections to one peer. The pool connects at the first call, and reconnects after a
+ * connection breaks. Calls wait while the pool connects. If connecting fails, they fail with
+ * UNREACHABLE, or with REFUSED if a certificate is the reason. Further calls fail in the same way,
+ * without waiting, until the next attempt is due.
  */
 public interface RpcClient extends RpcCaller, AutoCloseable {
     /** Host and port for logs. */
@@ -22,19 +22,19 @@ public interface RpcClient extends RpcCaller, AutoCloseable {
     }
 
     /**
-     * Why the last attempt to connect by QUIC has failed, or null. A firewall often blocks only
-     * UDP, and the cluster looks healthy then.
+     * Returns why the last QUIC connection attempt failed, or null. This helps with diagnosis,
+     * because a firewall often blocks only UDP, and the cluster then looks healthy.
      */
     default @Nullable String quicFailure() {
         return null;
     }
 
-    /** Of the connections to this peer. */
+    /** Returns the transfer progress of the connections to this peer. */
     default TransferProgress progress() {
         return TransferProgress.NONE;
     }
 
-    /** Ends the connections. Unanswered calls end UNREACHABLE. */
+    /** Closes the connections. Outstanding calls fail with UNREACHABLE. */
     @Override
     void close();
 }

@@ -1,25 +1,27 @@
 package org.keelfs.rpc;
 
 /**
- * Limits and times of a transport.
+ * The limits and timeouts of a transport.
  *
- * @param eventLoops threads that move bytes, and encrypt them for TLS
- * @param connectTimeoutMs for TCP or QUIC, TLS and the handshake together
- * @param pingMs a side that sent nothing for this long sends a PING; a peer that was silent for
- *     three times this long is cut off
- * @param requestBytesMax unanswered bytes of sent calls per connection; above it a call ends BUSY
- * @param incomingBytesMax unanswered bytes of received requests per connection; above it they are
- *     answered BUSY. Larger than requestBytesMax, so only a peer that ignores its own limit meets
- *     this one
- * @param incomingTotalBytesMax unanswered bytes of received requests on all connections; above it a
- *     connection gets only one request at a time
- * @param replyBytesMax replies that the peer has not read yet, per connection; above it its
- *     requests are answered BUSY
- * @param incomingCallsMax unanswered requests per connection, whatever their size
- * @param backoffFirstMs pause after the first failed attempt to connect; doubled after each further
- *     one
- * @param backoffMaxMs longest pause
- * @param kind of the connections that the transport makes
+ * @param eventLoops number of threads that do the network I/O and the TLS encryption
+ * @param connectTimeoutMs total time for the TCP or QUIC connection, TLS and the handshake
+ * @param pingMs a side that has sent nothing for this long sends a PING; a peer that has sent
+ *     nothing for three times this long is disconnected
+ * @param requestBytesMax limit on the bytes of outstanding outgoing calls per connection; further
+ *     calls fail with BUSY
+ * @param incomingBytesMax limit on the bytes of outstanding received requests per connection;
+ *     further requests get BUSY. It is larger than requestBytesMax, so only a peer that ignores its
+ *     own limit reaches it
+ * @param incomingTotalBytesMax limit on the bytes of outstanding received requests on all
+ *     connections; above it, each connection may have only one request at a time
+ * @param replyBytesMax limit on the bytes of replies that the peer has not read yet, per
+ *     connection; above it, the peer's requests get BUSY
+ * @param incomingCallsMax limit on the number of outstanding requests per connection, whatever
+ *     their size
+ * @param backoffFirstMs backoff after the first failed connection attempt; it doubles after each
+ *     further failure
+ * @param backoffMaxMs maximum backoff
+ * @param kind the protocol of outgoing connections
  */
 public record RpcConfig(
         int eventLoops,
@@ -42,7 +44,7 @@ public record RpcConfig(
     private static final int LOOPS =
             Math.clamp(Runtime.getRuntime().availableProcessors() / 2, 1, 8);
 
-    /** Good for a cluster of hosts. */
+    /** Defaults that suit a cluster of several hosts. */
     public static final RpcConfig DEFAULT =
             new RpcConfig(
                     LOOPS,
@@ -68,7 +70,7 @@ public record RpcConfig(
                 replyBytesMax);
     }
 
-    /** A copy with another longest pause between attempts to connect. */
+    /** Returns a copy with a different maximum backoff between connection attempts. */
     public RpcConfig withBackoffMaxMs(int ms) {
         return new RpcConfig(
                 eventLoops,
@@ -100,7 +102,7 @@ public record RpcConfig(
                 other);
     }
 
-    /** A copy with another time for connecting. */
+    /** Returns a copy with a different connect timeout. */
     RpcConfig withConnectTimeoutMs(int ms) {
         return with(eventLoops, ms, pingMs, requestBytesMax, incomingBytesMax, replyBytesMax);
     }
@@ -111,7 +113,7 @@ public record RpcConfig(
                 eventLoops, connectTimeoutMs, ms, requestBytesMax, incomingBytesMax, replyBytesMax);
     }
 
-    /** A copy with other limits of bytes. */
+    /** Returns a copy with different byte limits. */
     RpcConfig withBytesMax(long request, long incoming, long reply) {
         return with(eventLoops, connectTimeoutMs, pingMs, request, incoming, reply);
     }

@@ -1,7 +1,8 @@
 package org.keelfs.rpc;
 
 /**
- * A call that did not end OK. Without a stack trace: the message names the peer and the problem.
+ * Reports that a call ended with a status other than OK. It has no stack trace, because the message
+ * names the peer and the problem.
  */
 public final class RpcException extends RuntimeException {
     private static final long serialVersionUID = 1L;

@@ -1,9 +1,9 @@
 package org.keelfs.rpc;
 
 /**
- * Takes received calls. Runs on the connection's event loop: it answers without waiting or hands
- * the call to another thread. An exception becomes the answer: an {@link RpcException} with its
- * status, any other exception as FAILED with a log line.
+ * Handles received calls. It runs on the connection's event loop, so it must either reply without
+ * blocking or pass the call to another thread. A thrown exception becomes the reply: an {@link
+ * RpcException} with its own status, and any other exception as FAILED, with a log line.
  */
 @FunctionalInterface
 public interface RpcHandler {

@@ -23,8 +23,8 @@ public interface RpcPeer extends RpcCaller {
     ByteString subject();
 
     /**
-     * Sends a request that gets no reply, in order with all other messages. Never blocks. The
-     * request is dropped when the connection has ended, or the peer has too much to read.
+     * Sends a one-way request, in order with all other messages. Never blocks. The request is
+     * dropped if the connection is closed or too much unread data is queued for the peer.
      */
     <Q extends Message> void tell(Rpc<Q, ?> method, Q body);
 

@@ -9,12 +9,13 @@ import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.wire.FieldLimits;
 
 /**
- * The OK answer to a call. The reply holds one count of the payload: the receiver of the reply
- * releases it.
+ * The successful reply to a call. It holds one reference to the payload, which the receiver of the
+ * reply must release.
  *
  * @param body encoded protobuf message
- * @param payload raw bytes behind the body, or length 0
- * @param checked whether the body has to pass {@link FieldLimits}; it is a whole array then
+ * @param payload raw bytes that follow the body; may be empty
+ * @param checked whether the body must pass {@link FieldLimits}; if so, it spans its whole backing
+ *     array
  */
 public record RpcReply(ByteBuffer body, PayloadBuffer payload, boolean checked) {
     /** A reply of a peer that is trusted. */

@@ -7,28 +7,29 @@ import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.security.tls.Role;
 
 /**
- * A received call. It is answered exactly once, from any thread, now or later. The transport
- * releases the payload with the answer: a handler that needs it longer retains it.
+ * A received call. It must be replied to exactly once, from any thread, immediately or later. The
+ * transport releases the payload when the reply is given, so a handler that needs it longer must
+ * retain it.
  */
 public interface RpcRequest {
     Rpc<?, ?> method();
 
     /**
-     * The body.
+     * Decodes the body.
      *
-     * @throws RpcException REFUSED when the body is garbled or beyond the limits of its fields,
-     *     BUSY when the caller's other calls take too much memory
+     * @throws RpcException REFUSED if the body is malformed or exceeds its field limits, BUSY if
+     *     the caller's other calls use too much memory
      */
     <M extends MessageLite> M decode(Parser<M> parser);
 
     /**
-     * Counts further heap for the caller, until this call is answered.
+     * Charges additional heap to the caller's budget until this call is replied to.
      *
-     * @throws RpcException BUSY when the caller's calls take too much
+     * @throws RpcException BUSY if the caller's calls use too much memory
      */
     default void reserve(long heapBytes) {}
 
-    /** Raw bytes behind the body. */
+    /** Returns the raw bytes that follow the body. */
     PayloadBuffer payload();
 
     /** The caller, as its certificate names it. */
@@ -47,20 +48,23 @@ public interface RpcRequest {
     /** {@link System#nanoTime()} at which the caller stops waiting. */
     long deadlineNs();
 
-    /** Whether the caller cancelled or disconnected. A long handler asks now and then. */
+    /**
+     * Returns whether the caller has cancelled or disconnected. A long-running handler should check
+     * this periodically.
+     */
     boolean isCancelled();
 
-    /** Tells the caller that the work goes on. The timeout of its call begins again. */
+    /** Tells the caller that the call is still being processed, which restarts its timeout. */
     default void tellProgress() {}
 
-    /** Answers OK. Takes over one count of each payload piece. */
+    /** Replies with OK. Takes ownership of one reference to each payload buffer. */
     void reply(MessageLite body, List<PayloadBuffer> payload);
 
-    /** Answers OK without payload. */
+    /** Replies with OK and no payload. */
     default void reply(MessageLite body) {
         reply(body, List.of());
     }
 
-    /** Answers with a failure. */
+    /** Replies with a failure. */
     void fail(RpcStatus status, String message);
 }

@@ -8,7 +8,10 @@ import java.util.function.BiConsumer;
 import java.util.function.Function;
 import org.keelfs.base.Invariant;
 
-/** The handler of each call of a server. Filled before the server listens, then only read. */
+/**
+ * Maps each RPC of a server to its handler. It is filled before the server starts listening, and is
+ * read-only afterwards.
+ */
 public final class RpcRoutes {
     private final Map<Rpc<?, ?>, Function<RpcRequest, Runnable>> routes = new HashMap<>();
 

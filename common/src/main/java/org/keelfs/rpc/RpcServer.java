@@ -7,11 +7,11 @@ public interface RpcServer extends AutoCloseable {
     /** The address that it listens on, with the real port when 0 was asked for. */
     InetSocketAddress address();
 
-    /** Ends the present connections. The port goes on. */
+    /** Closes the current connections, but keeps accepting new ones. */
     void disconnect();
 
     /**
-     * Accepts no more connections and ends the present ones. The port is free when this returns.
+     * Stops accepting connections and closes the current ones. The port is free when this returns.
      */
     @Override
     void close();

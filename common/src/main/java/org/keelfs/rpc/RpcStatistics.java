@@ -22,7 +22,7 @@ public final class RpcStatistics {
         return connections.get();
     }
 
-    /** Unanswered bytes of received requests. */
+    /** Total bytes of received requests that have not been replied to. */
     public long unansweredBytes() {
         return unansweredBytes.get();
     }
@@ -43,12 +43,15 @@ public final class RpcStatistics {
         return refused.sum();
     }
 
-    /** Calls and requests that ended BUSY because the transport had no room. */
+    /**
+     * Number of calls and requests that failed with BUSY because a limit of the transport was
+     * reached.
+     */
     public long busy() {
         return busy.sum();
     }
 
-    /** Bytes of frames received, before TLS adds to them. */
+    /** Bytes of frames received, excluding TLS overhead. */
     public long bytesIn() {
         return bytesIn.sum();
     }

@@ -2,7 +2,7 @@ package org.keelfs.rpc;
 
 /** How a call ended. The body may say more. Numbers on the wire are the ordinals: append only. */
 public enum RpcStatus {
-    /** The body is the answer. */
+    /** The call succeeded, and the body is its reply. */
     OK,
     /**
      * The peer understood the call and refuses it: role, capability, or unknown session. The text
@@ -15,7 +15,7 @@ public enum RpcStatus {
     UNREACHABLE,
     /** The caller cancelled. The peer may have carried out the call. */
     CANCELLED,
-    /** The peer has no room for more. The peer did nothing. */
+    /** The peer is overloaded and did not execute the call. */
     BUSY,
     /** The peer does not know the session: it evicted the session, or restarted without it. */
     SESSION_GONE,
@@ -23,6 +23,6 @@ public enum RpcStatus {
     CAPABILITY_EXPIRED,
     /** A bug or a dead store at the peer. Its log says more. */
     FAILED,
-    /** This metadata server does not lead now. The peer did nothing. */
+    /** This metadata server is not currently the leader, and did not execute the call. */
     NOT_LEADER
 }

@@ -43,8 +43,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The network of one process: event loops, TLS and buffers. The transport makes servers and
- * clients. Calls go both ways on every connection. Thread-safe.
+ * The network layer of one process, and the entry point of this package. It owns the event loops,
+ * TLS contexts, buffers and per-peer budgets, and creates the servers and clients that share them.
+ * Calls can go in both directions on every connection. Thread-safe.
  */
 public final class RpcTransport implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(RpcTransport.class);
@@ -65,8 +66,8 @@ public final class RpcTransport implements AutoCloseable {
     private static final int ARENA_MAX_ORDER = 9;
 
     /**
-     * Memory for frames of 1 MiB that are received or processed at full speed. Further frames are
-     * slower, not refused.
+     * Pool size for the 1 MiB frames that are being received or processed. Frames that do not fit
+     * are slower, but are not refused.
      */
     private static final long RECEIVE_POOL_BYTES = 32 << 20;
 
@@ -78,8 +79,9 @@ public final class RpcTransport implements AutoCloseable {
     private final RpcStatistics statistics = new RpcStatistics();
 
     /**
-     * By number of arenas. Netty cannot close a pool, and each thread that has used a pool keeps it
-     * alive. So a pool of its own would outlive each transport.
+     * Shared allocators, by number of arenas. Netty cannot close an allocator, and every thread
+     * that has used one keeps it alive, so a separate allocator per transport would outlive its
+     * transport.
      */
     private static final Map<Integer, ByteBufAllocator> POOLS = new ConcurrentHashMap<>();
 
@@ -95,14 +97,17 @@ public final class RpcTransport implements AutoCloseable {
     /** Whether this process is a storage node or a metadata server. */
     private final boolean serves;
 
-    /** The holder of the first certificate. */
+    /** The identity in the certificate with which this transport was created. */
     private final PeerIdentity self;
 
     private final Revocations revocations = new Revocations();
     private final ThrottledLog peerLog = new ThrottledLog(LOG::warn);
     private final EventLoopGroup group;
 
-    /** For the calls of a storage node to its leader. A hung disk can block the other loops. */
+    /**
+     * A separate event loop for a storage node's calls to the metadata leader, because a hung disk
+     * can block the other loops.
+     */
     private final @Nullable EventLoopGroup heartbeats;
 
     private final Set<Channel> quicSockets = ConcurrentHashMap.newKeySet();
@@ -111,7 +116,7 @@ public final class RpcTransport implements AutoCloseable {
     /**
      * Starts the event loops.
      *
-     * @param identity own certificate, and the authority of the peers' certificates
+     * @param identity this process's certificate, and the CA that signs the peers' certificates
      * @throws IOException when the certificate cannot be used
      */
     public RpcTransport(TlsIdentity identity, RpcConfig config) throws IOException {
@@ -156,9 +161,9 @@ public final class RpcTransport implements AutoCloseable {
     }
 
     /**
-     * The same with a choice of protocols.
+     * Listens for connections by TCP, and optionally by QUIC.
      *
-     * @param quic whether a port for clients also listens by UDP
+     * @param quic whether a port that accepts clients also listens on UDP
      */
     public RpcServer listen(
             InetSocketAddress address, RpcAuthority authority, RpcHandler handler, boolean quic)
@@ -169,11 +174,12 @@ public final class RpcTransport implements AutoCloseable {
     }
 
     /**
-     * Makes a pool of connections to one peer. The pool connects with the first call.
+     * Creates a pool of connections to one peer. The pool connects at the first call.
      *
-     * @param expectedRole of the peer's certificate; other peers are refused
-     * @param connections of the pool; a call goes to the one with the fewest unanswered bytes
-     * @param incoming takes the calls that the peer makes on these connections
+     * @param expectedRole the role that the peer's certificate must have; other peers are refused
+     * @param connections size of the pool; a call uses the connection with the fewest bytes in
+     *     flight
+     * @param incoming handles the calls that the peer makes on these connections
      */
     public RpcClient connect(
             String host, int port, Role expectedRole, int connections, RpcHandler incoming) {
@@ -187,16 +193,16 @@ public final class RpcTransport implements AutoCloseable {
         return client;
     }
 
-    /** The same for peers that make no calls. */
+    /** Creates a pool of connections to a peer that makes no calls of its own. */
     public RpcClient connect(String host, int port, Role expectedRole, int connections) {
         return connect(host, port, expectedRole, connections, RpcTransport::takeNoCall);
     }
 
     /**
-     * The same for one storage node. Another node at its address is refused: it could otherwise
-     * vote in the place of this one.
+     * Creates a pool of connections to a specific storage node. A different node at that address is
+     * refused, because it could otherwise vote in place of this one.
      *
-     * @param name in the node's certificate
+     * @param name the name in the node's certificate
      */
     public RpcClient connectToNode(String name, String host, int port, int connections) {
         return connect(
@@ -207,7 +213,7 @@ public final class RpcTransport implements AutoCloseable {
                 RpcTransport::takeNoCall);
     }
 
-    /** The same for a member of the Raft group. Only logs use the name. */
+    /** Creates a client for a member of the Raft group. The name is used only in logs. */
     public RpcClient connectToMember(String name, String host, int port) {
         var expected = new ExpectedPeer(Role.METADATA, null, "metadata server " + name);
         return connect(host, port, expected, 1, RpcTransport::takeNoCall);
@@ -218,12 +224,14 @@ public final class RpcTransport implements AutoCloseable {
     }
 
     /**
-     * Uses another certificate for new connections. Present connections stay.
+     * Switches to another certificate for new connections. Existing connections stay open.
      *
-     * @throws IOException when the certificate cannot be used; the old one stays then
+     * @throws IOException if the certificate cannot be used, in which case the old one remains in
+     *     use
      */
     public void renew(TlsIdentity identity) throws IOException {
-        // A login replaces the files of running mounts, whose sessions belong to their user.
+        // A login replaces the certificate files of running mounts, but their sessions belong to
+        // the original user.
         if (self.role() == Role.PERSON && !self.subject().equals(identity.self().subject())) {
             throw new IOException("another user has logged in");
         }
@@ -232,7 +240,7 @@ public final class RpcTransport implements AutoCloseable {
         certificateUntilMs = identity.certificate().getNotAfter().getTime();
     }
 
-    /** End of the own certificate, milliseconds since 1970. */
+    /** Returns when this process's certificate expires, in milliseconds since 1970. */
     public long certificateUntilMs() {
         return certificateUntilMs;
     }
@@ -267,7 +275,7 @@ public final class RpcTransport implements AutoCloseable {
         return null;
     }
 
-    /** Of all connections together. */
+    /** Returns the transfer progress of all connections together. */
     public TransferProgress progress() {
         return progress;
     }
@@ -291,8 +299,8 @@ public final class RpcTransport implements AutoCloseable {
     }
 
     /**
-     * Whether messages of a peer are checked against their limits. Servers check all peers but the
-     * metadata server, whose orders they carry out anyway.
+     * Returns whether messages from a peer with this role are checked against their field limits.
+     * Servers check all peers except the metadata server, whose instructions they follow anyway.
      */
     boolean checks(Role peer) {
         return serves && peer != Role.METADATA;
@@ -344,8 +352,8 @@ public final class RpcTransport implements AutoCloseable {
     }
 
     /**
-     * {@link #close} lets this socket tell its server of the end. The kernel does that only for
-     * TCP.
+     * Makes {@link #close} wait for this socket, so that it can notify its server of the close. The
+     * kernel does that only for TCP.
      */
     void awaitAtEnd(Channel socket) {
         quicSockets.add(socket);
@@ -423,7 +431,8 @@ public final class RpcTransport implements AutoCloseable {
     }
 
     /**
-     * Ends all its servers and clients. Unanswered calls end UNREACHABLE. Waits for the threads.
+     * Closes all servers and clients of this transport, and waits for its threads. Outstanding
+     * calls fail with UNREACHABLE.
      */
     @Override
     public void close() {

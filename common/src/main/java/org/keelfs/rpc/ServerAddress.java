@@ -11,11 +11,12 @@ import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
 import org.keelfs.wire.proto.MetadataProto.FindLeaderRequest;
 
 /**
- * One address of a metadata server for a {@link LeaderFinder}: its connections, and its last answer
- * to FIND_LEADER. Confined to the finder's event loop. Any thread may call over the connections.
+ * What a {@link LeaderFinder} keeps for one address of a metadata server: the connections to it,
+ * and the result of its last FIND_LEADER poll. Confined to the finder's event loop, but any thread
+ * may make calls over the connections.
  */
 final class ServerAddress {
-    /** Longest pause between attempts to connect. */
+    /** Maximum backoff between connection attempts. */
     private static final int BACKOFF_MS = 100;
 
     /** A server that does not answer within this time counts as failed. */
@@ -24,16 +25,16 @@ final class ServerAddress {
     final String host;
     final int port;
 
-    /** Has the calls of the finder's owner, and FIND_LEADER. */
+    /** Carries the calls of the finder's owner, and FIND_LEADER. */
     final PeerSlot main;
 
-    /** Has the calls of {@link LeaderFinder#side}. */
+    /** Carries the calls made through {@link LeaderFinder#side}. */
     final PeerSlot side;
 
     private boolean asking;
     private long askedNs = System.nanoTime() - TimeUnit.DAYS.toNanos(1);
 
-    /** The connection of the last answer. */
+    /** The connection on which the last reply arrived. */
     private @Nullable Link answeredOn;
 
     private boolean answers;
@@ -58,9 +59,10 @@ final class ServerAddress {
     }
 
     /**
-     * Sends FIND_LEADER, unless a question is open or the last one is younger than the pause.
+     * Sends FIND_LEADER, unless a poll is outstanding or the last one was sent less than {@code
+     * pauseNs} ago.
      *
-     * @param then takes the answer, or null after a failure
+     * @param then receives the reply, or null after a failure
      */
     void ask(long pauseNs, BiConsumer<ServerAddress, @Nullable FindLeaderReply> then) {
         if (asking || sinceAskedNs() < pauseNs) {
@@ -96,7 +98,10 @@ final class ServerAddress {
         }
     }
 
-    /** Whether the connection of the last answer has ended. A call may have made another one. */
+    /**
+     * Returns whether the connection on which the last reply arrived is closed, even if a call has
+     * since opened a new one.
+     */
     boolean isBroken() {
         return answeredOn == null || answeredOn.isClosed();
     }
@@ -105,38 +110,41 @@ final class ServerAddress {
         return System.nanoTime() - askedNs;
     }
 
-    /** Whether a question is open for this long, and no long frame has moved meanwhile. */
+    /**
+     * Returns whether a poll has been outstanding for this long, and no long frame has made
+     * progress recently.
+     */
     boolean isSilentFor(long ns) {
         return asking && sinceAskedNs() >= ns && main.progress().idleNs() >= 2 * ns;
     }
 
-    /** Whether the last question that has ended was answered by the server with this name. */
+    /** Returns whether the last completed poll got a reply from the server with this name. */
     boolean answersAs(String member) {
         return answers && answeredOn != null && answeredOn.commonName().equals(member);
     }
 
-    /** Whether the last question that has ended was answered with this leader. */
+    /** Returns whether the reply to the last completed poll named this leader. */
     boolean names(String leader) {
         return answers && !leader.isEmpty() && namedLeader.equals(leader);
     }
 
-    /** The failure of the last question that has ended, or null. */
+    /** Returns the failure of the last completed poll, or null. */
     @Nullable RpcException failure() {
         return failure;
     }
 
-    /** Whether no question has ended since the search began. */
+    /** Returns whether no poll has completed since the search began. */
     boolean isUntried() {
         return !answers && failure == null;
     }
 
-    /** Forgets the result of the last question, which says nothing about a later search. */
+    /** Forgets the result of the last poll, because it says nothing about a later search. */
     void forgetAnswer() {
         answers = false;
         failure = null;
     }
 
-    /** Ends both connections at once. No later message of theirs is handled. */
+    /** Closes both connections immediately. No further message from them is handled. */
     void abort(String reason) {
         main.abort(reason);
         side.abort(reason);

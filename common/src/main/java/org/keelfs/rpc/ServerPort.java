@@ -16,7 +16,8 @@ import org.keelfs.base.Endpoints;
  */
 final class ServerPort implements RpcServer {
     /**
-     * Port 0: the kernel chooses a free TCP port, and the UDP port of this number may be in use.
+     * How often to try binding when port 0 is requested. The kernel picks a free TCP port, but the
+     * UDP port with the same number may be in use.
      */
     private static final int ATTEMPTS_MAX = 16;
 

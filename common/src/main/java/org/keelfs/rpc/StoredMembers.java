@@ -11,18 +11,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The {@link MemberList} of one process. A file that cannot be read or written is no error: the
- * process still has its configured address. One thread at a time may call {@link #keep}.
+ * Loads the {@link MemberList} of one process and saves changes to it in the background. Failure to
+ * read or write the file is not an error, because the process still has its configured address.
+ * Only one thread at a time may call {@link #keep}.
  */
 final class StoredMembers {
     private static final Logger LOG = LoggerFactory.getLogger(StoredMembers.class);
 
-    /** A group has no more members. */
+    /** The maximum size of a group of metadata servers. */
     private static final int MEMBERS_MAX = 16;
 
     private static final int PORT_MAX = 65_535;
 
-    /** A command waits this long at its end for a write. */
+    /** How long an exiting command waits for a pending write. */
     private static final long FINISH_MS = 2_000;
 
     private final Path file;
@@ -36,7 +37,7 @@ final class StoredMembers {
         this.members = read();
     }
 
-    /** The name, the host and the port of each member that has a possible address. */
+    /** Returns the name, host and port of each member that has a plausible address. */
     static List<MetadataMember> addresses(List<MetadataMember> members) {
         return members.stream()
                 .filter(each -> !each.getHost().isEmpty())

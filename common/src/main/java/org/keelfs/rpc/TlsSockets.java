@@ -33,7 +33,8 @@ final class TlsSockets implements SecureSockets {
     private static final int READ_BYTES_MAX = 256 << 10;
 
     /**
-     * Reads from one socket in a row: 1 MiB, as by default. Then other connections have their turn.
+     * Maximum number of consecutive reads from one socket before other connections get their turn.
+     * They total 1 MiB, as with Netty's defaults.
      */
     private static final int READS_MAX = 4;
 

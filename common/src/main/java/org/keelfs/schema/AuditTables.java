@@ -4,14 +4,14 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The rows of the audit log, as bytes. Records have ascending numbers, and lie in one of two
- * chains.
+ * Stores the records of the audit log as raw bytes. Records have ascending numbers, and each
+ * belongs to one of two chains.
  */
 public interface AuditTables {
     /** A stored record. */
     record Row(long number, byte[] value) {}
 
-    /** The row of this name beside the records, or null. */
+    /** Returns the named state row that is stored alongside the records, or null. */
     byte @Nullable [] state(String name);
 
     void putState(String name, byte[] value);
@@ -19,8 +19,8 @@ public interface AuditTables {
     byte @Nullable [] row(int chain, long number);
 
     /**
-     * The first rows of a chain behind this number. The row that reaches one of the limits is the
-     * last one.
+     * Returns the first rows of a chain after this number. The row that reaches one of the limits
+     * is the last one returned.
      */
     List<Row> rowsAfter(int chain, long number, int countMax, long bytesMax);
 

@@ -5,7 +5,9 @@ import org.jspecify.annotations.Nullable;
 
 /** The rows of the cluster's certificate authority. */
 public interface AuthorityTables {
-    /** The text of the backup key, or null. Only a new metadata server gets it. */
+    /**
+     * Returns the text of the backup key, or null. It is handed out only to a new metadata server.
+     */
     byte @Nullable [] backupKey();
 
     void putBackupKey(byte[] text);

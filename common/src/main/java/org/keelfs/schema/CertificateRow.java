@@ -1,18 +1,18 @@
 package org.keelfs.schema;
 
 /**
- * The last certificate that was issued for a name. The row stays for ever, so a host that joins
+ * The last certificate that was issued for a name. The row is never deleted, so that a joining host
  * never gets the name of another one.
  *
  * @param role the role in lower case
- * @param issuedMs time of the first certificate of this key, milliseconds since 1970
- * @param untilMs end of the last renewal
+ * @param issuedMs when the first certificate for this key was issued, in milliseconds since 1970
+ * @param untilMs expiry time of the last renewal
  * @param keyHash SHA-256 of the public key
- * @param account the account of a host that was invited with limited rights; else empty
+ * @param account the account of a host that was invited as unprivileged; otherwise empty
  */
 public record CertificateRow(
         String name, String role, long issuedMs, long untilMs, byte[] keyHash, String account) {
-    /** The same certificate, if it is not valid beyond this time in milliseconds since 1970. */
+    /** Returns a copy that expires no later than this time, in milliseconds since 1970. */
     public CertificateRow expiredAt(long timeMs) {
         return new CertificateRow(
                 name, role, issuedMs, Math.min(untilMs, timeMs), keyHash, account);

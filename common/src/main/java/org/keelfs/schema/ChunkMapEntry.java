@@ -3,7 +3,7 @@ package org.keelfs.schema;
 import org.keelfs.model.ChunkId;
 
 /**
- * One position of a chunk map.
+ * One entry of a file's chunk map, which says which chunk is stored at a chunk index.
  *
  * @param filled value of {@link Counter#REMOVAL} when the chunk was put there
  */

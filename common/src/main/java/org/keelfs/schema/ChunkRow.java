@@ -10,33 +10,38 @@ import org.keelfs.register.Digest;
 import org.keelfs.register.Hint;
 
 /**
- * A chunk. The chunk map holds its id at (inode, index). A chunk is frozen when it gets a second
- * reference: its epochs belong to readers from then on ({@link #lastWriter} is 0).
+ * The metadata of one replicated chunk: where its replicas are, its encryption key, and its current
+ * epoch (the period in which one writer, or readers, use it). A file's chunk map holds the chunk's
+ * id at (inode, index). A chunk is frozen when it gets a second reference: from then on its epochs
+ * belong to readers ({@link #lastWriter} is 0), and a writer gets a copy.
  *
- * @param id never used twice
+ * @param id never reused
  * @param inode the file that it was created for
  * @param index its position in that file: offset / chunk size
  * @param epoch current epoch
- * @param opened whether the chunk is recorded OPEN in that epoch; otherwise it has to be sealed
+ * @param opened whether the chunk is recorded as OPEN in that epoch; otherwise it has to be sealed
  *     first
  * @param createdEpoch its first epoch
- * @param keyId chunk id under which its key was made: additional data of the encryption
- * @param wrappedKey its data key, wrapped by the volume's master key; not to be changed
+ * @param keyId the chunk id under which its key was created, used as additional data in the
+ *     encryption
+ * @param wrappedKey its data key, wrapped by the volume's master key; must not be modified
  * @param replicas the replica set in effect
  * @param membersSince epoch in which that set was committed
- * @param references positions in chunk maps, and copies of this chunk that are not recorded OPEN
+ * @param references number of chunk map entries for it, plus its copies that are not yet recorded
+ *     as OPEN
  * @param hint a hint for the next seal (R4), or null. Its digest is that of the chunk's contents,
  *     so it is kept until the chunk gets a writer
  * @param lastWriter session that got the last layout for writing, 0 for none, or {@link #SHARED}
- * @param exposed an evicted session, or a former writer below the role root, could still reach the
- *     chunk: it is fenced before it is dropped (R11)
- * @param frozenEpoch epoch of the freeze, in which the chunk was OPEN without a writer; 0 when it
- *     is not frozen
- * @param origin the frozen chunk that this copy begins with, until the copy is recorded OPEN; the
- *     copy holds a reference of it
- * @param copies copies of this chunk that are not recorded OPEN. They begin with what the chunk's
- *     nodes have, so its replica set stays
- * @param pack not 0: the replicas lie over this pack, which has the sectors without a timestamp
+ * @param exposed whether an evicted session, or a former writer with a role below root, could still
+ *     access the chunk, so that it must be fenced before it is dropped (R11)
+ * @param frozenEpoch the epoch in which the chunk was frozen, and was OPEN without a writer; 0 if
+ *     it is not frozen
+ * @param origin the frozen chunk from which this copy gets its initial contents, until the copy is
+ *     recorded as OPEN; the copy holds a reference to it
+ * @param copies number of copies of this chunk that are not yet recorded as OPEN. They start from
+ *     the data on this chunk's nodes, so its replica set must not change
+ * @param pack if not 0, the erasure-coded chunk (pack) that the replicas overlay; sectors without a
+ *     timestamp are read from it
  */
 public record ChunkRow(
         ChunkId id,
@@ -90,7 +95,10 @@ public record ChunkRow(
                 0);
     }
 
-    /** A new, empty chunk over a pack, with the pack's key. Its writer has to seal it. */
+    /**
+     * Creates an empty chunk that overlays a pack and uses the pack's key. Its writer has to seal
+     * it.
+     */
     public static ChunkRow over(
             PackRow pack,
             ChunkId id,
@@ -119,13 +127,16 @@ public record ChunkRow(
                 pack.id());
     }
 
-    /** The chunk in a fresh epoch: not open. */
+    /** Returns the chunk in a fresh epoch, in which it is not yet open. */
     public ChunkRow withEpoch(long freshEpoch) {
         return with(
                 freshEpoch, false, replicas, membersSince, references, hint, lastWriter, exposed);
     }
 
-    /** A majority is sealed in the epoch, so no evicted session reaches the chunk any more. */
+    /**
+     * Records that a majority of the replicas is sealed in the current epoch, so that no evicted
+     * session can access the chunk any more.
+     */
     public ChunkRow withOpened() {
         return with(epoch, true, replicas, membersSince, references, hint, lastWriter, false);
     }
@@ -140,7 +151,7 @@ public record ChunkRow(
     }
 
     /**
-     * OPEN for readers. Nobody writes in this epoch any more.
+     * Hands the open chunk over to readers. Nobody writes in this epoch any more.
      *
      * @param digest the digest of every replica, or null if it is not known
      */
@@ -149,29 +160,33 @@ public record ChunkRow(
         return with(epoch, opened, replicas, membersSince, references, next, 0, exposed);
     }
 
-    /** This session writes in the epoch from now on. */
+    /** Makes this session the writer of the current epoch. */
     public ChunkRow takenOver(long writer) {
         return with(epoch, opened, replicas, membersSince, references, null, writer, exposed);
     }
 
-    /** An evicted session had a capability for the chunk. */
+    /** Records that an evicted session had a capability for the chunk. */
     public ChunkRow withExposed() {
         return with(epoch, opened, replicas, membersSince, references, hint, lastWriter, true);
     }
 
-    /** The chunk is fenced: no evicted session reaches it. */
+    /** Records that the chunk is fenced, so that no evicted session can access it. */
     public ChunkRow withFence() {
         return with(epoch, opened, replicas, membersSince, references, hint, lastWriter, false);
     }
 
-    /** OPEN for readers on another replica set, which was committed in the chunk's epoch (R9). */
+    /**
+     * Returns the chunk OPEN for readers on a new replica set, which was committed in the chunk's
+     * current epoch (R9).
+     */
     public ChunkRow withReplicas(ReplicaSet set) {
         return with(epoch, true, set, epoch, references, null, 0, false);
     }
 
     /**
-     * The chunk where its replicas were found after a restore: in a fresh epoch, and not open. A
-     * non-voting member stays non-voting, because {@link #membersSince} stays.
+     * Returns the chunk on the nodes where its replicas were found after a restore, in a fresh
+     * epoch and not open. A non-voting member stays non-voting, because {@link #membersSince} is
+     * unchanged.
      */
     public ChunkRow foundAt(ReplicaSet set, long freshEpoch) {
         return with(freshEpoch, false, set, membersSince, references, null, 0, exposed);
@@ -183,8 +198,8 @@ public record ChunkRow(
     }
 
     /**
-     * Whether the chunk never gets a writer again. This holds also with one reference left, because
-     * a backup of the metadata may have the chunk in another file.
+     * Returns whether the chunk can never get a writer again. It stays frozen even with one
+     * reference left, because a metadata backup may have the chunk in another file.
      */
     public boolean isFrozen() {
         return references > 1 || frozenEpoch != 0;
@@ -195,15 +210,18 @@ public record ChunkRow(
         return opened && lastWriter == 0;
     }
 
-    /** The chunk with one more reference, in an epoch in which it may be frozen. */
+    /**
+     * Returns the chunk with one more reference. It must already be frozen, or be in an epoch in
+     * which it may be frozen.
+     */
     public ChunkRow frozen() {
         Invariant.check(isFrozen() || isFreezable(), "%s is written and cannot be frozen", id);
         return sharing(references + 1, isFrozen() ? frozenEpoch : epoch, origin, copies);
     }
 
     /**
-     * The copy is recorded OPEN: a majority has the origin's data, and the origin is not needed any
-     * more. The caller drops the reference.
+     * Detaches a copy from its origin once the copy is recorded as OPEN, because a majority of the
+     * replicas then has the origin's data. The caller drops the reference to the origin.
      */
     public ChunkRow withoutOrigin() {
         return sharing(references, frozenEpoch, null, copies);
@@ -215,8 +233,8 @@ public record ChunkRow(
     }
 
     /**
-     * Whether the replica set may change. The set of a copy and that of its origin stay until the
-     * copy is OPEN.
+     * Returns whether the replica set may change. The sets of a copy and of its origin are fixed
+     * until the copy is OPEN.
      */
     public boolean isMovable() {
         return origin == null && copies == 0;

@@ -1,21 +1,24 @@
 package org.keelfs.schema;
 
-/** Numbers that the metadata server draws or counts. Each is one row of {@link NamespaceTables}. */
+/**
+ * The id sequences, counts and flags that the metadata server stores. Each is one row of {@link
+ * NamespaceTables}.
+ */
 public enum Counter {
-    /** Last inode number drawn. */
+    /** Last allocated inode number. */
     INODE,
-    /** Last chunk id drawn. */
+    /** Last allocated chunk id. */
     CHUNK,
-    /** Last session id drawn. */
+    /** Last allocated session id. */
     SESSION,
     /**
-     * Last epoch reserved. The server reserves ranges here and draws from them (DESIGN,
+     * Last reserved epoch. The server reserves ranges here and allocates epochs from them (DESIGN,
      * "Registers").
      */
     EPOCH,
-    /** Last storage node number drawn. */
+    /** Last allocated storage node number. */
     NODE,
-    /** Last volume number drawn. */
+    /** Last allocated volume number. */
     VOLUME,
     /** Inodes that exist, orphans included. */
     LIVE_INODES,
@@ -26,22 +29,25 @@ public enum Counter {
      * org.keelfs.namespace.Evicted}).
      */
     EVICTED_FLOOR,
-    /** Last number drawn for a truncation in a {@link RemovalRow}. */
+    /** Last number allocated for a truncation in a {@link RemovalRow}. */
     REMOVAL,
-    /** Not 0: an administrator has paused healing. */
+    /** Nonzero if an administrator has paused healing. */
     HEALING_PAUSED,
-    /** Bytes per second that an administrator allows each node to copy; 0: as configured. */
+    /**
+     * Bytes per second that an administrator allows each node to copy, or 0 to use the configured
+     * rate.
+     */
     HEALING_RATE,
     /** Time of the last {@link RevocationRow}, milliseconds since 1970. */
     REVOKED_MS,
     /**
-     * Not 0: the database is an older copy, and no repair has ended since. Grows when the replicas
-     * have to be searched anew ({@link org.keelfs.namespace.Restores}).
+     * Nonzero if the database is an older copy and no repair has completed since. It is incremented
+     * when the search for replicas has to start over ({@link org.keelfs.namespace.Restores}).
      */
     RESTORE,
-    /** After a restore: the replicas of the chunks up to this id have been searched. */
+    /** After a restore, the highest chunk id up to which the search for replicas is complete. */
     SEARCHED_CHUNK,
-    /** The last chunk id that the restored database had drawn; 0: there was no restore. */
+    /** The last chunk id that the restored database had allocated, or 0 if there was no restore. */
     RESTORED_CHUNK,
     /** Snapshots of all volumes, also those that are being deleted. */
     SNAPSHOTS,
@@ -52,6 +58,6 @@ public enum Counter {
      * org.keelfs.namespace.Suspensions}).
      */
     SUSPENDED_AT,
-    /** The hidden ones among {@link #SNAPSHOTS}. */
+    /** The number of hidden snapshots among {@link #SNAPSHOTS}. */
     HIDDEN_SNAPSHOTS
 }

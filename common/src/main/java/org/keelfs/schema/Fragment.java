@@ -7,12 +7,12 @@ import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.Timestamp;
 
 /**
- * One of the k + m parts of a pack. At its node it is a chunk with one member. It is written once,
- * and has no {@link ChunkRow}, so no seal reaches it.
+ * One of the k + m parts of an erasure-coded chunk (pack). Its node stores it like a chunk with a
+ * single replica. It is written once and has no {@link ChunkRow}, so it is never sealed.
  *
- * @param id drawn like the id of a chunk. An id has one content for ever
+ * @param id allocated like a chunk id. An id always refers to the same contents
  * @param epoch the epoch of all operations on it
- * @param sha256 the SHA-256 of its stored sectors behind the label; empty before the commit
+ * @param sha256 the SHA-256 of its stored sectors after the label; empty before the commit
  */
 public record Fragment(ChunkId id, NodeId node, long epoch, byte[] sha256) {
     /** The timestamp of all its sectors. */
@@ -20,7 +20,7 @@ public record Fragment(ChunkId id, NodeId node, long epoch, byte[] sha256) {
         return Timestamp.ofPack(epoch);
     }
 
-    /** The order to delete it. */
+    /** Returns the garbage row that schedules its deletion. */
     public GarbageRow garbage() {
         return new GarbageRow(id, false, 0, epoch, new ReplicaSet(List.of(node)));
     }

@@ -3,7 +3,7 @@ package org.keelfs.schema;
 import org.keelfs.model.SessionRights;
 
 /**
- * The rights of a host in all volumes that its certificate names.
+ * The permissions of a host in all volumes that its certificate names.
  *
  * @param name the name in its certificate
  * @param account the account in its certificate; may be empty

@@ -3,22 +3,23 @@ package org.keelfs.schema;
 import org.keelfs.base.Invariant;
 
 /**
- * Inode numbers reserved for a session, so that it can create files before the server knows them.
- * There are two ranges. The session uses the numbers in ascending order, each at most once (DESIGN,
- * "Metadata operations"). A number that the session skips is never used.
+ * Inode numbers reserved for a session, so that it can create files without waiting for the server.
+ * A pool has a current range and a spare range. The session uses the numbers in ascending order,
+ * each at most once (DESIGN, "Metadata operations"). A number that the session skips is never used.
  *
- * @param next first unused number of the present range
- * @param end behind its last number
- * @param spare first number of the next range, which lies above; both 0 for none
- * @param spareEnd behind its last number
+ * @param next first unused number of the current range
+ * @param end exclusive end of the current range
+ * @param spare first number of the spare range, which lies above the current one; 0 if there is
+ *     none
+ * @param spareEnd exclusive end of the spare range; 0 if there is none
  */
 public record InodePool(long next, long end, long spare, long spareEnd) {
     /** The pool of a session without reserved numbers. */
     public static final InodePool EMPTY = new InodePool(0, 0, 0, 0);
 
     /**
-     * Numbers of a range. A session that makes ten thousand files a second uses them up in six
-     * seconds. The next range comes with an answer of the server, within milliseconds.
+     * Size of a range. A session that creates ten thousand files a second uses it up in six
+     * seconds, whereas the next range arrives with a server reply within milliseconds.
      */
     public static final int RANGE = 1 << 16;
 
@@ -48,7 +49,7 @@ public record InodePool(long next, long end, long spare, long spareEnd) {
                 : new InodePool(number + 1, spareEnd, 0, 0);
     }
 
-    /** The pool with a spare range. Draws one if there was none. */
+    /** Returns the pool with a spare range, allocating one if it has none. */
     public InodePool refilled(NamespaceTables tables) {
         if (spare < spareEnd) {
             return this;
@@ -62,8 +63,9 @@ public record InodePool(long next, long end, long spare, long spareEnd) {
     }
 
     /**
-     * This pool, as its session knows it, with new ranges from a granted pool. The granted pool may
-     * be older: new ranges always lie above older ones.
+     * Merges the new ranges of a pool granted by the server into this pool, as the session knows
+     * it. The granted pool may be outdated; new ranges can be recognized because they always lie
+     * above older ones.
      */
     public InodePool merged(InodePool granted) {
         long known = Math.max(end, spareEnd);

@@ -4,22 +4,23 @@ import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 
 /**
- * A stored inode. Changes go through {@link org.keelfs.namespace.InodeEdit}, which raises the
+ * A stored inode. Changes go through {@link org.keelfs.namespace.InodeEdit}, which increments the
  * version.
  *
  * @param attributes what stat(2) shows
- * @param volume number of its volume: an inode never leaves it
- * @param parent only for a directory: the directory that holds it (the root: itself); otherwise 0
- * @param nextPosition only for a directory: the position of its next entry, from {@link
+ * @param volume number of its volume, which never changes
+ * @param parent for a directory, its parent directory (the root is its own parent); otherwise 0
+ * @param nextPosition for a directory, the position of its next entry, starting at {@link
  *     EntryRow#FIRST_POSITION}
- * @param trimBound bytes: from the size to here sectors may hold old bytes; they are erased before
- *     the file grows (DESIGN, "Files and chunks", size after a crash)
- * @param xattrBits extended attributes that the file system itself needs: ACCESS_ACL and so on
- * @param xattrBytes names and values of all extended attributes together
- * @param target the target of a symlink; else empty. Not to be changed
- * @param linkable made by O_TMPFILE and never linked: link(2) may give it a name although its link
- *     count is 0
- * @param touchedAt the newest suspension during which it was changed or locked ({@link
+ * @param trimBound byte offset up to which sectors beyond the file size may hold stale data; they
+ *     are erased before the file grows (DESIGN, "Files and chunks", size after a crash)
+ * @param xattrBits flags for the extended attributes that the file system itself needs, such as
+ *     ACCESS_ACL
+ * @param xattrBytes total size of the names and values of all extended attributes
+ * @param target the target of a symlink, otherwise empty; must not be modified
+ * @param linkable whether it was created by O_TMPFILE and never linked, so that link(2) may give it
+ *     a name although its link count is 0
+ * @param touchedAt the newest session suspension during which it was changed or locked ({@link
  *     org.keelfs.namespace.Suspensions})
  * @param writtenAt the newest suspension during which its contents were changed, or it was locked
  *     exclusively; never above {@code touchedAt}
@@ -46,15 +47,15 @@ public record InodeRow(
     public static final int CAPABILITY = 4;
 
     /**
-     * Bit for a row whose links and attributes are in the usage sums. Rows of release 0.1.0 get it
-     * when they grow by a file.
+     * Set if the inode's hard links and extended attributes are included in the usage sums. A row
+     * from release 0.1.0 gets this bit when these grow by the equivalent of one file.
      */
     public static final int EXTRAS_COUNTED = 8;
 
-    /** Target of all inodes that are no symlinks. */
+    /** The target of every inode that is not a symlink. */
     public static final byte[] NO_TARGET = {};
 
-    /** An inode that no suspension concerns. */
+    /** Creates an inode that was not touched during any suspension. */
     public InodeRow(
             Attributes attributes,
             int volume,

@@ -3,9 +3,9 @@ package org.keelfs.schema;
 import org.keelfs.model.InodeId;
 
 /**
- * A name of an inode, seen from the inode.
+ * A back reference from an inode to one of its directory entries.
  *
- * @param position the position of the entry in the directory. 0: the inode is an orphan, and its
- *     last name was in this directory
+ * @param position the position of the entry in the directory, or 0 if the inode is an orphan whose
+ *     last entry was in this directory
  */
 public record LinkRow(InodeId directory, long position) {}

@@ -6,13 +6,14 @@ import java.util.SequencedMap;
 /**
  * The credentials of a user.
  *
- * @param proofHash SHA-256 of the proof of her password or token; a reader of the rows cannot log
- *     in with it
- * @param wallet encrypted under her password or token
- * @param tokenUntilMs end of her token, milliseconds since 1970; 0: she has set a password
- * @param issuedMs latest time of issue of her certificates
- * @param copies the copies of her wallet under her recovery codes, by their ids, the oldest first;
- *     not to be changed
+ * @param proofHash SHA-256 of the proof of the user's password or token, so that someone who reads
+ *     the rows cannot log in with it
+ * @param wallet encrypted under the user's password or token
+ * @param tokenUntilMs when the token expires, in milliseconds since 1970; 0 once the user has set a
+ *     password
+ * @param issuedMs latest issue time of the user's certificates
+ * @param copies copies of the wallet encrypted under the user's recovery codes, by id, oldest
+ *     first; must not be modified
  */
 public record LoginRow(
         byte[] proofHash,

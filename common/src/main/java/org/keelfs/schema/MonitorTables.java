@@ -3,12 +3,15 @@ package org.keelfs.schema;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The rows with which the next leader goes on watching the cluster. */
+/**
+ * The monitoring state that is stored so that the next leader can continue where the last one
+ * stopped.
+ */
 public interface MonitorTables {
     /**
-     * An alert that was sent, and whose problem is not over.
+     * An alert that was sent for a problem that is not resolved yet.
      *
-     * @param sinceMs the start of the problem, milliseconds since 1970
+     * @param sinceMs when the problem began, in milliseconds since 1970
      */
     record SentAlert(String key, String text, long sinceMs) {}
 

@@ -8,10 +8,10 @@ import org.keelfs.model.Name;
 import org.keelfs.model.SessionId;
 
 /**
- * The state that namespace commands read and change: tables of small immutable rows. The server has
- * all of it, and a mount the rows that it knows. This is a view and no store: its owner decides
- * whether the changes become durable or are thrown away. Accessors return null when there is no
- * row. Lists are copies in ascending key order; numbers are compared unsigned.
+ * The tables of small immutable rows that namespace commands read and change. The server has all
+ * rows, whereas a mount has only those that it knows. This is a view rather than a store: its owner
+ * decides whether changes become durable or are discarded. Accessors return null if there is no
+ * row. Lists are copies in ascending key order, and numbers are compared as unsigned.
  */
 public interface NamespaceTables {
     // ---- inodes
@@ -46,17 +46,26 @@ public interface NamespaceTables {
     void deleteXattr(InodeId inode, Name name);
 
     // ---- chunk map, by (inode, index)
-    /** The stored position. An unfinished removal may cover it; see {@link #chunkAt}. */
+    /**
+     * Returns the stored chunk map entry, even if an unfinished removal covers it; see {@link
+     * #chunkAt}.
+     */
     @Nullable ChunkMapEntry mapEntryAt(InodeId inode, long index);
 
-    /** Stored positions from this index on, at most {@code limit}; see {@link #present}. */
+    /**
+     * Returns at most {@code limit} stored chunk map entries from this index on, including those
+     * that an unfinished removal covers; see {@link #present}.
+     */
     List<ChunkMapEntry> chunkMapFrom(InodeId inode, long firstIndex, int limit);
 
     void putMapEntry(InodeId inode, ChunkMapEntry position);
 
     void deleteChunkAt(InodeId inode, long index);
 
-    /** The chunk at this index of the file, or null. A peer may name any index. */
+    /**
+     * Returns the chunk at this index of the file, or null. Any index is accepted, because it may
+     * come from a peer.
+     */
     default @Nullable ChunkId chunkAt(InodeId inode, long index) {
         ChunkMapEntry position = index < 0 ? null : mapEntryAt(inode, index);
         return position == null || present(inode, List.of(position)).isEmpty()
@@ -87,7 +96,7 @@ public interface NamespaceTables {
 
     void putRemoval(RemovalRow row);
 
-    // ---- chunks, and dropped ones that nodes have yet to forget
+    // ---- chunks, and dropped ones that nodes have yet to delete
     @Nullable ChunkRow chunk(ChunkId id);
 
     void putChunk(ChunkRow row);
@@ -115,7 +124,7 @@ public interface NamespaceTables {
     @Nullable VolumeRow volume(int id);
 
     // ---- counters
-    /** 0 before the first put. */
+    /** Returns the value of a counter, which is 0 until it is first set. */
     long counter(Counter counter);
 
     void putCounter(Counter counter, long value);

@@ -7,25 +7,25 @@ import org.keelfs.register.NonVoting;
 /**
  * A storage node as it last registered.
  *
- * @param id never used twice
- * @param storeIdentity 16 random bytes made with its store; not to be changed
- * @param name the name of its certificate; a node that lost its disk has several stores under one
+ * @param id never reused
+ * @param storeIdentity 16 random bytes generated when its store was created; must not be modified
+ * @param name the name in its certificate; a node that lost its disk has several stores under one
  *     name
  * @param host where it listens
  * @param port where it listens
  * @param rack failure domain for placement
- * @param gone removed: its store takes no part any more
- * @param lastStart random id of the start that registered last
- * @param registration number drawn for its last registration, greater each time
- * @param logEnd the greatest end of its durable log that it reported since then
+ * @param gone whether it was removed, so that its store is no longer used
+ * @param lastStart random id of the process start that registered last
+ * @param registration number allocated for its last registration, greater each time
+ * @param logEnd the greatest end of its durable log that it has reported since then
  * @param nonVoting the chunks for which the store has no vote (R12)
- * @param replaced stores that a copy has replaced, the latest last
- * @param draining an administrator wants it empty, or its disk fails: its chunks move to other
- *     nodes
- * @param hostname what fails together with the node inside of its rack; empty: a host of its own
- * @param replacement the node that gets these chunks, if possible; 0 for any
- * @param maintainedUntilMs while it is silent before this time, its chunks stay; milliseconds since
- *     1970
+ * @param replaced stores that were replaced by a copy, the latest last
+ * @param draining whether its chunks are being moved to other nodes, because an administrator asked
+ *     for it or its disk is failing
+ * @param hostname the node's failure domain within its rack; empty if it has a host of its own
+ * @param replacement the node that gets its chunks, if possible; 0 for any
+ * @param maintainedUntilMs end of its maintenance window, in milliseconds since 1970; until then
+ *     its chunks are not moved while it is unreachable
  * @param comparison the state of the comparison of its replicas with the others
  */
 public record NodeRow(
@@ -50,16 +50,17 @@ public record NodeRow(
      * What the next leader has to know about the comparisons of a node's replicas.
      *
      * @param due whether the node may have missed writes
-     * @param lastMs begin of the last complete comparison, milliseconds since 1970; 0: none
+     * @param lastMs when the last complete comparison began, in milliseconds since 1970; 0 if there
+     *     was none
      */
     public record Comparison(boolean due, long lastMs) {
-        /** Of a new store. */
+        /** The initial state of a new store. */
         public static final Comparison NONE = new Comparison(false, 0);
     }
 
     /**
-     * What the row said of a store when another copy of it registered. The store keeps its votes if
-     * it comes back.
+     * The recorded state of a store at the time when another copy of it registered. It is kept so
+     * that the store retains its votes if it comes back.
      *
      * @param epoch the epoch in which the other copy registered
      */
@@ -82,7 +83,7 @@ public record NodeRow(
         return new Location(rack, hostname);
     }
 
-    /** The same node in another rack or on another host. */
+    /** Returns a copy of this row with another rack or host. */
     public NodeRow locatedAt(Location location) {
         return new NodeRow(
                 id,
@@ -104,17 +105,17 @@ public record NodeRow(
                 comparison);
     }
 
-    /** The node reported a longer log. */
+    /** Returns a copy that records the longer log that the node has reported. */
     public NodeRow withLogEnd(long end) {
         return with(gone, end, draining, replacement, maintainedUntilMs, comparison);
     }
 
-    /** An administrator removed the node. */
+    /** Returns a copy that marks the node as removed by an administrator. */
     public NodeRow removed() {
         return with(true, logEnd, false, 0, 0, comparison);
     }
 
-    /** The node serves as usual: no draining, no maintenance. */
+    /** Returns a copy in normal service, neither draining nor in maintenance. */
     public NodeRow serving() {
         return with(gone, logEnd, false, 0, 0, comparison);
     }

@@ -6,10 +6,10 @@ import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 
 /**
- * The nodes that hold a chunk or a pack. Many chunks have the same set, so the server counts and
- * indexes them by node set (DESIGN, "Metadata server").
+ * The nodes that hold a chunk or an erasure-coded chunk (pack). Many chunks have the same set, so
+ * the server counts and indexes them by node set (DESIGN, "Metadata server").
  *
- * @param dataFragments k of a pack; 0: the nodes have replicas
+ * @param dataFragments the number of data fragments (k) of a pack, or 0 if the nodes hold replicas
  * @param nodes the nodes in ascending order
  */
 public record NodeSet(int dataFragments, List<NodeId> nodes) {
@@ -28,12 +28,12 @@ public record NodeSet(int dataFragments, List<NodeId> nodes) {
         return dataFragments != 0;
     }
 
-    /** Only of chunks. */
+    /** Returns the nodes as a replica set. Valid only for a set of replicated chunks. */
     public ReplicaSet replicas() {
         return new ReplicaSet(nodes);
     }
 
-    /** Only of packs. */
+    /** Returns the erasure code. Valid only for a set of packs. */
     public ErasureCode code() {
         return new ErasureCode(dataFragments, nodes.size() - dataFragments);
     }

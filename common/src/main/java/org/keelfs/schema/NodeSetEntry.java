@@ -3,11 +3,11 @@ package org.keelfs.schema;
 import org.keelfs.model.ChunkId;
 
 /**
- * An entry in the index of chunks and packs by their node set.
+ * An entry in the index of chunks and erasure-coded chunks (packs) by node set.
  *
- * @param since {@link ChunkRow#membersSince}, so the chunks for which a store has no vote (R12) lie
- *     together; 0 for a pack
- * @param id the number of the chunk or the pack
+ * @param since {@link ChunkRow#membersSince}, so that the chunks for which a store has no vote
+ *     (R12) are adjacent; 0 for a pack
+ * @param id the id of the chunk or the pack
  */
 public record NodeSetEntry(NodeSet nodeSet, long since, long id) {
     public static NodeSetEntry of(ChunkRow row) {
@@ -18,12 +18,12 @@ public record NodeSetEntry(NodeSet nodeSet, long since, long id) {
         return new NodeSetEntry(NodeSet.of(row), 0, row.id());
     }
 
-    /** The place in front of all entries from this epoch on. No id is 0. */
+    /** Returns a key that sorts before all entries from this epoch on, because no id is 0. */
     public static NodeSetEntry before(NodeSet nodeSet, long since) {
         return new NodeSetEntry(nodeSet, since, 0);
     }
 
-    /** Whether a row has this entry now. */
+    /** Returns whether a chunk or pack row that matches this entry currently exists. */
     public boolean hasRow(Tables tables) {
         return nodeSet.isOfPacks()
                 ? tables.packs().pack(id) instanceof PackRow pack && equals(of(pack))

@@ -3,7 +3,10 @@ package org.keelfs.schema;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 
-/** The chunks and packs by their {@link NodeSet}: an index and counters. Both follow the rows. */
+/**
+ * An index and counters of the chunks and erasure-coded chunks (packs) by {@link NodeSet}. Both are
+ * updated automatically when the rows change.
+ */
 public interface NodeSetTables {
     /** Visits the counters that are not 0. */
     void forEachCount(Consumer<NodeSetCount> action);

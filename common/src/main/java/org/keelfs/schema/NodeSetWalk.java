@@ -6,8 +6,9 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads the ids of the chunks or packs of some node sets, a page at a time. A chunk that gets
- * another node set between two pages may be left out. Confined to its owner's thread.
+ * Iterates over the ids of the chunks or erasure-coded chunks (packs) of some node sets, a page at
+ * a time. A chunk whose node set changes between two pages may be missed. Confined to its owner's
+ * thread.
  */
 public final class NodeSetWalk {
     private final Iterator<NodeSet> rest;
@@ -15,12 +16,12 @@ public final class NodeSetWalk {
     private final long sinceMax;
     private @Nullable NodeSetEntry last;
 
-    /** All chunks or packs of these sets. */
+    /** Iterates over all chunks or packs of these sets. */
     public NodeSetWalk(List<NodeSet> sets) {
         this(sets, 0, Long.MAX_VALUE);
     }
 
-    /** Only the chunks whose replica set was committed in these epochs. */
+    /** Iterates over only those chunks whose replica set was committed in this range of epochs. */
     public NodeSetWalk(List<NodeSet> sets, long sinceMin, long sinceMax) {
         this.rest = sets.iterator();
         this.sinceMin = sinceMin;

@@ -4,12 +4,12 @@ import org.keelfs.model.ErasureCode;
 import org.keelfs.model.Stripes;
 
 /**
- * The facts about a pack that its packer decides.
+ * The properties of an erasure-coded chunk (pack) that are chosen by the process that creates it.
  *
- * @param streamSectors sectors after compression, with the index
- * @param dataSectors sectors of the chunk that have data
- * @param wrappedKey wrapped by the volume's master key; not to be changed
- * @param fingerprint 32 bytes by which equal chunks find this pack; empty: no deduplication
+ * @param streamSectors size in sectors after compression, including the index
+ * @param dataSectors number of sectors of the chunk that hold data
+ * @param wrappedKey the data key, wrapped by the volume's master key; must not be modified
+ * @param fingerprint 32 bytes by which identical chunks find this pack; empty without deduplication
  */
 public record PackForm(
         ErasureCode code,

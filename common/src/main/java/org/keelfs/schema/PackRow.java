@@ -6,14 +6,14 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 
 /**
- * The contents of a chunk as data and parity fragments (DESIGN, "Packs"). The contents never
- * change.
+ * An erasure-coded chunk (pack): the contents of a chunk, stored as data and parity fragments
+ * (DESIGN, "Packs"). The contents never change.
  *
- * @param id drawn like the id of a chunk; the key id of the encryption
- * @param epoch the epoch in which it was made; the timestamp of the encryption
- * @param replicas the replica count of its volume, for the space that it saves
+ * @param id allocated like a chunk id; also the key id for the encryption
+ * @param epoch the epoch in which it was created; also the timestamp for the encryption
+ * @param replicas the replica count of its volume, used to compute the space that it saves
  * @param fragments the k data fragments, then the m parity fragments
- * @param references packed chunks, and chunks whose replicas lie over it
+ * @param references number of packed chunks that use it, plus the chunks whose replicas overlay it
  */
 public record PackRow(
         long id,

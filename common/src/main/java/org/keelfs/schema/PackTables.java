@@ -4,7 +4,10 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.ChunkId;
 
-/** Packs and packed chunks. The indexes and the sums follow the rows of the packs. */
+/**
+ * The tables of erasure-coded chunks (packs) and of the packed chunks that refer to them. The
+ * indexes and totals are updated automatically when a pack row changes.
+ */
 public interface PackTables {
     @Nullable PackRow pack(long id);
 

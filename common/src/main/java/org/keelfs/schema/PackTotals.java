@@ -1,12 +1,13 @@
 package org.keelfs.schema;
 
 /**
- * Sums over all packs. A sector has 4,096 bytes.
+ * Totals over all erasure-coded chunks (packs). A sector has 4,096 bytes.
  *
- * @param dataSectors sectors with data, once for each reference
- * @param replicaSectors the same times the replicas of their volumes
+ * @param dataSectors sectors with data, counted once for each reference
+ * @param replicaSectors the data sectors multiplied by the replica counts of their volumes
  * @param storedSectors sectors of all fragments
- * @param dedupSectors the part of the replica sectors that further references of a pack make up
+ * @param dedupSectors the part of the replica sectors that is due to additional references to a
+ *     pack
  * @param lz4Sectors the part of the remaining replica sectors that compression removes
  */
 public record PackTotals(

@@ -4,10 +4,11 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 
 /**
- * A chunk without replicas: a pack has all of it. It keeps the id that it had as a {@link
- * ChunkRow}, and never gets replicas again. A writer gets a new chunk over the same pack.
+ * A chunk that has no replicas, because all of its data is in an erasure-coded chunk (pack). It
+ * keeps the id that it had as a {@link ChunkRow}, and never gets replicas again. A writer gets a
+ * new chunk that overlays the same pack.
  *
- * @param references positions in chunk maps
+ * @param references number of chunk map entries that refer to it
  * @param inode the file through which it was packed
  * @param index its position in that file
  */

@@ -4,7 +4,10 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.VolumeRole;
 
-/** The rows of users, groups, roles and hosts. Users and groups share their names and their ids. */
+/**
+ * The rows of users, groups, roles and hosts. Users and groups share one namespace of names and one
+ * of ids.
+ */
 public interface PeopleTables {
     @Nullable PersonRow person(String name);
 
@@ -13,7 +16,7 @@ public interface PeopleTables {
 
     void putPerson(PersonRow row);
 
-    /** Also deletes her login, her roles and her key slots. */
+    /** Deletes a user together with the user's login, roles and key slots. */
     void deletePerson(String name);
 
     @Nullable LoginRow login(String user);
@@ -27,10 +30,10 @@ public interface PeopleTables {
 
     void putGroup(GroupRow row);
 
-    /** Also deletes its roles. */
+    /** Deletes a group together with its roles. */
     void deleteGroup(String name);
 
-    /** The user or group that has or had this id. Null: the id was never used. */
+    /** Returns the user or group that has or had this id, or null if the id was never used. */
     @Nullable String nameOfId(int id);
 
     void putNameOfId(int id, String name);
@@ -42,7 +45,7 @@ public interface PeopleTables {
 
     @Nullable VolumeRole role(String name, String volume);
 
-    /** Roles behind this one, at most {@code limit}. */
+    /** Returns at most {@code limit} roles that sort after this one. */
     List<RoleRow> rolesAfter(String name, String volume, int limit);
 
     /**

@@ -3,13 +3,15 @@ package org.keelfs.schema;
 import java.util.List;
 
 /**
- * A user. She is disabled while a revocation of her name reaches {@code enabledMs}. Revocations
- * outlive a restore of the tables, and so does this state.
+ * A user. The user is disabled while there is a revocation of this name that extends to {@code
+ * enabledMs} or later. Revocations survive a restore of the tables, so the disabled state does too.
  *
- * @param uid also the gid of her primary group
- * @param account random; tells her certificates from those of another user who had this name
- * @param enabledMs certificates that were issued earlier have no right; milliseconds since 1970
- * @param groups names of her other groups
+ * @param uid also the gid of the user's primary group
+ * @param account a random value that distinguishes this user's certificates from those of another
+ *     user who had the same name
+ * @param enabledMs certificates issued before this time grant no permissions; milliseconds since
+ *     1970
+ * @param groups names of the user's supplementary groups
  */
 public record PersonRow(String name, int uid, String account, long enabledMs, List<String> groups) {
     public PersonRow withEnabledMs(long ms) {

@@ -4,7 +4,7 @@ import java.util.List;
 import org.keelfs.model.InodeId;
 
 /**
- * Something that has a usage sum, and may have a quota.
+ * A volume, directory, user or group whose usage is tracked, and which may have a quota.
  *
  * @param id inode number, uid or gid; 0 for a volume
  */
@@ -12,9 +12,12 @@ public record QuotaAccount(int volume, Kind kind, long id) {
     /** Holds the quota that each new private volume gets. No volume has the number 0. */
     public static final QuotaAccount NEW_PRIVATE_VOLUMES = ofVolume(0);
 
-    /** The inodes that count. The order is part of the keys and of the messages. */
+    /**
+     * Determines which inodes are charged to the account. The order of the constants is part of the
+     * database keys and of the messages.
+     */
     public enum Kind {
-        /** All inodes but the root, also those without a name. A quota on "/" is of this kind. */
+        /** All inodes except the root, including unlinked ones. A quota on "/" is of this kind. */
         VOLUME,
         /** All inodes whose first name is below a directory. */
         DIRECTORY,
@@ -38,7 +41,10 @@ public record QuotaAccount(int volume, Kind kind, long id) {
         return new QuotaAccount(volume, Kind.GROUP, Integer.toUnsignedLong(gid));
     }
 
-    /** The accounts of an inode, other than its directories. A root directory has none. */
+    /**
+     * Returns the volume, user and group accounts that an inode is charged to, but not its
+     * directories. A root directory has none.
+     */
     public static List<QuotaAccount> ownersOf(InodeRow row) {
         int volume = row.volume();
         return row.parent().equals(row.id())

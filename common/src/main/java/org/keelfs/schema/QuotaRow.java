@@ -4,12 +4,15 @@ package org.keelfs.schema;
  * A quota.
  *
  * @param limit each part may be {@link Usage#NO_LIMIT}
- * @param usedWhenSet may be above the limit, and rises when moved files pass it. The server's own
- *     bound begins at the greater of the two, so programs can still fill the holes of files that
- *     were there
+ * @param usedWhenSet the usage when the quota was set. It may exceed the limit, and is raised when
+ *     moved files exceed it. The bound that the server enforces starts at the greater of the two,
+ *     so that applications can still fill holes in existing files
  */
 public record QuotaRow(QuotaAccount account, Usage limit, Usage usedWhenSet) {
-    /** Quotas that administrators may set in a cluster. The status reads them all every 5 s. */
+    /**
+     * Maximum number of quotas that administrators may set in a cluster. The status reads them all
+     * every 5 s.
+     */
     public static final int COUNT_MAX = 10_000;
 
     /** The message of ENOENT when a directory, user or group exists but has no quota. */

@@ -6,7 +6,10 @@ public record QuotaUse(QuotaRow quota, Usage used) {
         return new QuotaUse(quota, tables.usage().sum(quota.account()).capped());
     }
 
-    /** The used part of the fuller limit; 1: the quota is reached. */
+    /**
+     * Returns the used fraction of whichever limit is closer to being reached; 1 means that the
+     * quota is reached.
+     */
     public double fraction() {
         return Math.max(
                 (double) used.blocks() / quota.limit().blocks(),

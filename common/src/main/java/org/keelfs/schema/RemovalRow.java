@@ -5,13 +5,13 @@ import java.util.List;
 import org.keelfs.model.InodeId;
 
 /**
- * An unfinished removal. One command does not remove many positions of a chunk map. The rest stays
- * stored but counts as absent, and the metadata server removes it in steps ({@link
- * org.keelfs.namespace.Removals}).
+ * The unfinished removal of a file's chunks. One command removes only a limited number of chunk map
+ * entries. The rest stays stored but is treated as absent, and the metadata server removes it in
+ * steps ({@link org.keelfs.namespace.Removals}).
  *
  * @param inode the file, which may not exist any more
- * @param next chunk index; in front of it nothing is left to remove
- * @param cuts ascending in index and in number
+ * @param next the chunk index before which nothing is left to remove
+ * @param cuts the truncations, ascending in both index and number
  */
 public record RemovalRow(InodeId inode, long next, List<Cut> cuts) {
     /**
@@ -41,7 +41,7 @@ public record RemovalRow(InodeId inode, long next, List<Cut> cuts) {
         return new RemovalRow(inode, next, all).withNext(Math.min(next, cut.firstIndex()));
     }
 
-    /** Drops the cuts that reach only positions in front of this index. */
+    /** Advances to this index, and drops the cuts that affect only entries before it. */
     public RemovalRow withNext(long index) {
         int first = 0;
         while (first + 1 < cuts.size() && cuts.get(first + 1).firstIndex() <= index) {

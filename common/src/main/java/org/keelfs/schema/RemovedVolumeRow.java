@@ -3,7 +3,7 @@ package org.keelfs.schema;
 import org.keelfs.model.InodeId;
 
 /**
- * A volume whose rows are being deleted ({@link org.keelfs.metadata.namespace.VolumeRemovals}).
+ * A volume whose rows are being deleted ({@code VolumeRemovals} in the metadata server).
  *
  * @param volume without its keyring
  * @param directory where the next step continues

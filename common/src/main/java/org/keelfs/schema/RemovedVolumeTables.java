@@ -9,7 +9,10 @@ public interface RemovedVolumeTables {
 
     List<RemovedVolumeRow> all();
 
-    /** The removal with the next higher id, or else the first one. Null: there is none. */
+    /**
+     * Returns the removal with the next higher id, wrapping around to the first one, or null if
+     * there is none.
+     */
     @Nullable RemovedVolumeRow next(int after);
 
     void put(RemovedVolumeRow row);
@@ -27,7 +30,8 @@ public interface RemovedVolumeTables {
     void finish(int volume, int limit);
 
     /**
-     * When an ordinary volume of this name was last removed, milliseconds since 1970; -1: never.
+     * Returns when an ordinary volume of this name was last removed, in milliseconds since 1970, or
+     * -1 if never.
      */
     long removedMs(String name);
 

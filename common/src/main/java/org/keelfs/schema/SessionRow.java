@@ -4,20 +4,21 @@ import org.keelfs.model.SessionId;
 import org.keelfs.model.SessionRights;
 
 /**
- * A mount's session.
+ * The stored state of a mount's session.
  *
- * @param id never used twice
- * @param mountId stable identity of the mount, 16 bytes; not to be changed
+ * @param id never reused
+ * @param mountId stable identity of the mount, 16 bytes; must not be modified
  * @param volume number of its volume
  * @param state see {@link State}
- * @param certificate SHA-256 of role and name in the client's certificate, 32 bytes; not to be
- *     changed
- * @param answeredSequence the last command that is answered
- * @param acknowledgedSequence the session has the answers up to this command, so they are deleted
+ * @param certificate SHA-256 of the role and name in the client's certificate, 32 bytes; must not
+ *     be modified
+ * @param answeredSequence sequence number of the last command that was replied to
+ * @param acknowledgedSequence the client has received the replies up to this command, so they are
+ *     deleted
  * @param pool inode numbers that the session may give to new inodes
- * @param leaseTermMs the term that the mount learned with this session. Every later server waits
- *     for this term, whatever its own setting is.
- * @param rights its role, and the ids that it may speak for
+ * @param leaseTermMs the lease term that the mount was told for this session. Every later server
+ *     waits for this term, whatever its own setting is.
+ * @param rights its role, and the ids that it may act as
  */
 public record SessionRow(
         SessionId id,
@@ -34,12 +35,13 @@ public record SessionRow(
     /**
      * The last suspension of a session.
      *
-     * @param allowed whether its client can resume. Others are evicted
-     * @param epoch above all epochs that the session had before; 0: it was never suspended
-     * @param sinceMs milliseconds since 1970; 0: it is not suspended now
+     * @param allowed whether its client is able to resume; other sessions are evicted instead
+     * @param epoch greater than all epochs that the session had before; 0 if it was never suspended
+     * @param sinceMs when it was suspended, in milliseconds since 1970; 0 if it is not suspended
+     *     now
      */
     public record LastSuspension(boolean allowed, long epoch, long sinceMs) {
-        /** Of a new session. */
+        /** The value for a new session. */
         public static final LastSuspension NONE = new LastSuspension(false, 0, 0);
     }
 
@@ -53,7 +55,10 @@ public record SessionRow(
         CLOSED
     }
 
-    /** An open session without an identity, which commands do not read. */
+    /**
+     * Creates an open session without a mount id or certificate, because commands do not read
+     * these.
+     */
     public static SessionRow open(SessionId id, int volume, InodePool pool) {
         return new SessionRow(
                 id,

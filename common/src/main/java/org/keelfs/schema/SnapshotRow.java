@@ -5,13 +5,14 @@ import java.util.List;
 /**
  * A snapshot of a volume.
  *
- * @param number 1 to {@code InodeId.SNAPSHOT_MAX}, ascending in time, never used twice in a volume
+ * @param number 1 to {@code InodeId.SNAPSHOT_MAX}, ascending in time, never reused within a volume
  * @param name unique among the snapshots of the volume that are not being deleted
  * @param createdMs milliseconds since 1970
- * @param deleting its name and its files are gone. Older snapshots may still read its layer
- * @param scheduled the schedule has made it, and may delete it
- * @param call identifies the request that has made it; not to be changed
- * @param holds not empty: the snapshot is hidden, and stays only for these holds of backups
+ * @param deleting whether it is being deleted. Its name and files are then gone, but older
+ *     snapshots may still read its layer of old rows
+ * @param scheduled whether the schedule created it, and may therefore delete it
+ * @param call identifies the request that created it; must not be modified
+ * @param holds if not empty, the snapshot is hidden and is kept only for these backup holds
  */
 public record SnapshotRow(
         int volume,
@@ -22,7 +23,9 @@ public record SnapshotRow(
         boolean scheduled,
         byte[] call,
         List<Long> holds) {
-    /** Snapshots of one volume. As many again may be in deletion. */
+    /**
+     * Maximum number of snapshots of one volume. The same number again may be undergoing deletion.
+     */
     public static final int COUNT_MAX = 256;
 
     /** A snapshot that is not hidden. */
@@ -37,7 +40,10 @@ public record SnapshotRow(
         this(volume, number, name, createdMs, deleting, scheduled, call, List.of());
     }
 
-    /** Whether only backups need it. No client sees it, also not by the numbers of its inodes. */
+    /**
+     * Returns whether the snapshot is kept only for backups. No client can access it, not even by
+     * inode number.
+     */
     public boolean isHidden() {
         return !holds.isEmpty();
     }

@@ -8,8 +8,9 @@ import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.InodeId;
 
 /**
- * Snapshots and their layers of old rows (DESIGN, "Snapshots"). The other tables answer for the
- * inodes of a snapshot too: see {@link InodeId#inSnapshot}.
+ * Snapshots and their layers. A layer holds the old versions of rows that one snapshot keeps
+ * (DESIGN, "Snapshots"). The inodes of a snapshot are read through the other tables: see {@link
+ * InodeId#inSnapshot}.
  */
 public interface SnapshotTables {
     /** The snapshots of a volume, the oldest first. Includes those that are being deleted. */
@@ -18,16 +19,21 @@ public interface SnapshotTables {
     /** The snapshots of all volumes, by volume and age. */
     List<SnapshotRow> all();
 
-    /** Takes this many numbers for snapshots, and returns the last one. It may exceed the limit. */
+    /**
+     * Allocates this many snapshot numbers, and returns the last one, which may exceed the limit.
+     */
     int drawNumbers(int volume, int count);
 
     /** Records a snapshot of the present rows. Its number is above those of all others. */
     void add(SnapshotRow row);
 
-    /** Takes the name and the files of a snapshot away. {@link #deleteStep} frees its rows. */
+    /**
+     * Removes the name and the files of a snapshot from view. {@link #deleteStep} then frees its
+     * rows.
+     */
     void beginDeletion(SnapshotRow row, long nowMs);
 
-    /** The same, but a snapshot that a held backup has is only hidden. */
+    /** Begins the deletion of a snapshot, or only hides it if a held backup contains it. */
     void hideOrDelete(SnapshotRow row, long nowMs);
 
     /** Whether the live rows of the volume are still those of this snapshot. */
@@ -56,19 +62,19 @@ public interface SnapshotTables {
     boolean deleteStep(int volume, int number, int rowsMax);
 
     /**
-     * Whether a snapshot shares this position of a live file. A writer then needs a copy of the
-     * chunk.
+     * Returns whether a snapshot shares the chunk at this index of a live file. If so, a writer
+     * needs a copy of the chunk.
      */
     boolean shares(InodeId inode, long index);
 
     /**
      * Visits the chunks in the layer of a snapshot, by file. Each is one reference.
      *
-     * @param action gets the live number of the file
+     * @param action receives the file's inode number in the live volume
      */
     void forEachSavedChunk(SnapshotRow row, BiConsumer<InodeId, ChunkMapEntry> action);
 
-    /** Takes an inode that may differ between two snapshots. */
+    /** Receives the inodes that may differ between two snapshots. */
     @FunctionalInterface
     interface SavedInodeVisitor {
         /** Returns whether to go on. */
@@ -79,7 +85,7 @@ public interface SnapshotTables {
      * Visits the inodes that have rows in the layers between two snapshots, in ascending order. All
      * other inodes are the same in both. May stop early to bound its work.
      *
-     * @param to a younger snapshot; 0: the live volume
+     * @param to a newer snapshot, or 0 for the live volume
      * @return the last visited inode; null if no inode is left
      */
     @Nullable InodeId forEachSavedInode(
@@ -91,10 +97,11 @@ public interface SnapshotTables {
     @Nullable InodeId holderOf(ChunkPosition at, ChunkId chunk);
 
     /**
-     * Compares the snapshots, their lists, their old rows and the index of these.
+     * Checks the snapshots, their lists, their old rows and the index of these rows for
+     * consistency.
      *
      * @param onRow may throw to end the check
-     * @return the contradictions, each as half a sentence
+     * @return the inconsistencies, each as a sentence fragment
      */
     List<String> check(Runnable onRow);
 

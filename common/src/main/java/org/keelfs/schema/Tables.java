@@ -10,8 +10,8 @@ import org.keelfs.model.SessionId;
 /** All tables of the metadata server. */
 public interface Tables extends NamespaceTables {
     /**
-     * Memory of the rows that the running command has read and written, and a little for each look
-     * at one; 0 outside of one.
+     * Returns the memory in bytes of the rows that the running command has read and written, plus a
+     * small amount for each lookup. It is 0 outside a command.
      */
     long heldBytes();
 
@@ -19,8 +19,8 @@ public interface Tables extends NamespaceTables {
     List<InodeRow> inodesAfter(InodeId id, int limit);
 
     /**
-     * The names of an inode, at most {@code limit}. A root directory and a file of O_TMPFILE have
-     * none.
+     * Returns at most {@code limit} of the directory entries that refer to an inode. A root
+     * directory and an O_TMPFILE file have none.
      */
     List<LinkRow> links(InodeId inode, int limit);
 
@@ -35,7 +35,7 @@ public interface Tables extends NamespaceTables {
     /** Chunks with an id greater than this, at most {@code limit}. */
     List<ChunkRow> chunksAfter(long id, int limit);
 
-    /** The chunks and packs by the nodes that hold them. */
+    /** Returns the index of chunks and erasure-coded chunks (packs) by the nodes that hold them. */
     NodeSetTables nodeSets();
 
     @Nullable GarbageRow garbage(ChunkId id);
@@ -44,7 +44,7 @@ public interface Tables extends NamespaceTables {
 
     void deleteGarbage(ChunkId id);
 
-    // ---- pins, sessions and the answers they may ask for again
+    // ---- pins, sessions and the replies that they may request again
     List<InodeId> pinsOf(SessionId session, int limit);
 
     /**
@@ -56,20 +56,20 @@ public interface Tables extends NamespaceTables {
     /** Scans all pins of the session. */
     List<InodeId> provisionalPinsOf(SessionId session);
 
-    /** The first session after this one that has pins or recorded answers, or null. */
+    /** Returns the first session after this one that has pins or recorded replies, or null. */
     @Nullable SessionId sessionInUseAfter(SessionId session);
 
     List<SessionRow> sessions();
 
     void deleteSession(SessionId id);
 
-    /** The encoded answer of a command. */
+    /** Returns the recorded reply to a command, in encoded form. */
     byte @Nullable [] reply(SessionId session, long sequence);
 
     void putReply(SessionId session, long sequence, byte[] encodedResult);
 
     /**
-     * Deletes the answers {@code [first, end)}, the oldest first, at most {@code limit}. Returns
+     * Deletes at most {@code limit} of the replies {@code [first, end)}, oldest first. Returns
      * whether more may be left.
      */
     boolean deleteReplies(SessionId session, long first, long end, int limit);
@@ -96,7 +96,7 @@ public interface Tables extends NamespaceTables {
     /** The issued certificates and the invitations. */
     AuthorityTables authority();
 
-    /** Users, groups, roles and the rights of hosts. */
+    /** Users, groups, roles and the permissions of hosts. */
     PeopleTables people();
 
     /** Usage sums and quotas. */
@@ -110,7 +110,7 @@ public interface Tables extends NamespaceTables {
 
     // ---- monitoring
 
-    /** Sent alerts, the history of the space, and the key of the metrics. */
+    /** Sent alerts, the history of disk space usage, and the key for the metrics. */
     MonitorTables monitor();
 
     /** The rows of the audit log. */
@@ -123,7 +123,10 @@ public interface Tables extends NamespaceTables {
 
     void putSecret(byte[] secret);
 
-    /** The last log position that nodes were told of in this start of the server; 0: none. */
+    /**
+     * Returns the last log position that was announced to the storage nodes during the given start
+     * of the server, or 0 if there is none.
+     */
     long markedPosition(long start);
 
     void putMarkedPosition(long start, long position);

@@ -17,13 +17,15 @@ public record Usage(long blocks, long files) {
     public static final Usage ZERO = new Usage(0, 0);
     public static final Usage UNLIMITED = new Usage(NO_LIMIT, NO_LIMIT);
 
-    /** One file counts as 4 PiB at most, four times the largest quota. So sums do not overflow. */
+    /**
+     * One file counts as at most 4 PiB, four times the largest quota, so that sums do not overflow.
+     */
     private static final long FILE_BLOCKS_MAX = 1L << 40;
 
     /** The last chunk of a file reaches beyond its end by less than the largest chunk. */
     private static final long CHUNK_BYTES_MAX = 64 << 20;
 
-    /** So many long names take a block. */
+    /** This many hard links count as one extra file, because that many long names fill a block. */
     private static final int NAMES_PER_FILE = 16;
 
     /** The blocks of a file with this size. */
@@ -31,19 +33,22 @@ public record Usage(long blocks, long files) {
         return Math.clamp(Math.ceilDiv(bytes, BLOCK_BYTES), 0, FILE_BLOCKS_MAX);
     }
 
-    /** The blocks that a file counts at least if it has a chunk that ends here. */
+    /**
+     * Returns the minimum number of blocks charged for a file that has a chunk ending at this
+     * offset.
+     */
     public static long blocksOfChunkEnd(long end) {
         return blocksOf(end - CHUNK_BYTES_MAX);
     }
 
-    /** One inode as programs see it. Only regular files have blocks. */
+    /** Returns the usage of one inode as applications see it. Only regular files have blocks. */
     public static Usage of(Attributes inode) {
         return new Usage(inode.isRegular() ? blocksOf(inode.size()) : 0, 1);
     }
 
     /**
-     * One inode as the server counts it. Chunks far beyond the end of the file count too: a
-     * malicious client may never send a size.
+     * Returns the usage of one inode as the server counts it. Chunks far beyond the end of the file
+     * count too, because a malicious client may never send a size.
      */
     public static Usage of(InodeRow row) {
         return of(row.attributes())
@@ -56,14 +61,17 @@ public record Usage(long blocks, long files) {
                                                 : 0)));
     }
 
-    /** {@link #extraFiles(int, int)} of an inode. The links of a directory are no names. */
+    /**
+     * Returns {@link #extraFiles(int, int)} for an inode. The link count of a directory is ignored,
+     * because those links are not names.
+     */
     public static int extraFiles(InodeRow row) {
         return extraFiles(row.isDirectory() ? 0 : row.attributes().linkCount(), row.xattrBytes());
     }
 
     /**
-     * The further files that an inode counts for its names and its extended attributes. Both take
-     * space on the metadata disk.
+     * Returns the number of extra files charged to an inode for its hard links and extended
+     * attributes, because both take space on the metadata disk.
      */
     public static int extraFiles(int names, int xattrBytes) {
         return names / NAMES_PER_FILE + xattrBytes / BLOCK_BYTES;
@@ -82,7 +90,10 @@ public record Usage(long blocks, long files) {
         return new Usage(Math.max(blocks, other.blocks), Math.max(files, other.files));
     }
 
-    /** This sum, fit for arithmetic. A sum that has overflowed counts as huge. */
+    /**
+     * Returns this sum capped so that further arithmetic cannot overflow. A sum that has already
+     * overflowed is treated as huge.
+     */
     public Usage capped() {
         return new Usage(capped(blocks), capped(files));
     }
@@ -91,7 +102,7 @@ public record Usage(long blocks, long files) {
         return sum < 0 ? NO_LIMIT / 2 : Math.min(sum, NO_LIMIT / 2);
     }
 
-    /** The blocks in bytes, as far as a long goes. */
+    /** Returns the blocks in bytes, capped to fit into a long. */
     public long bytes() {
         return Math.min(blocks, Long.MAX_VALUE / BLOCK_BYTES) * BLOCK_BYTES;
     }

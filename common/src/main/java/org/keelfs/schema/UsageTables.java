@@ -5,13 +5,16 @@ import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Usage sums and quotas (DESIGN, "Quotas"). The sums follow the inodes at the end of each record,
- * so no command changes them itself.
+ * Usage sums and quotas (DESIGN, "Quotas"). The sums are updated from the changed inodes at the end
+ * of each log record, so no command changes them itself.
  */
 public interface UsageTables {
     Usage sum(QuotaAccount account);
 
-    /** The part of a directory's sum that its parent does not have yet. Nearly always zero. */
+    /**
+     * Returns the part of a directory's sum that has not been propagated to its parent yet. It is
+     * nearly always zero.
+     */
     Usage carry(QuotaAccount directory);
 
     /** Visits all sums that are not zero. */
@@ -22,7 +25,7 @@ public interface UsageTables {
 
     boolean hasCarries();
 
-    /** Passes some carries further up. */
+    /** Propagates some of the pending carries further up the directory tree. */
     void passCarries();
 
     @Nullable QuotaRow quota(QuotaAccount account);

@@ -3,10 +3,11 @@ package org.keelfs.schema;
 /**
  * The owner of a private volume, and the state of its keys.
  *
- * @param account the account as in her {@link PersonRow}
- * @param revocation name of the {@link RevocationRow} with the highest generation ever; unique
- * @param generation the generation of the keys in the members' slots, from 0
- * @param digest the digest of those keys; tells nothing about them; not to be changed
+ * @param account the account as in the owner's {@link PersonRow}
+ * @param revocation unique name of the {@link RevocationRow} that records the highest generation
+ *     ever used
+ * @param generation the generation of the keys in the members' slots, starting at 0
+ * @param digest a digest of those keys, which reveals nothing about them; must not be modified
  */
 public record VolumeOwner(
         String user, String account, String revocation, int generation, byte[] digest) {

@@ -5,19 +5,20 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.model.InodeId;
 
 /**
- * A volume.
+ * A volume: one file system with its own root directory and master key.
  *
- * @param id the number from 1, never used twice
+ * @param id a number from 1, never reused
  * @param name unique in the cluster
  * @param chunkBytes 1 to 64 MiB, a power of two
- * @param replicas nodes that hold each chunk
- * @param keyring its master key, encrypted under the volume's password; not to be changed
+ * @param replicas number of nodes that hold each chunk
+ * @param keyring its master key, encrypted under the volume's password; must not be modified
  * @param root its root directory
- * @param owner the owner of a private volume, whose keyring is empty; null: the volume has a
+ * @param owner the owner of a private volume, whose keyring is empty; null if the volume has a
  *     password
- * @param resizing not 0: some chunks may have another number of replicas. Grows with each change
- * @param replicasChosen whether that number was set in a cluster that had nodes for {@link
- *     #SAFE_REPLICAS}
+ * @param resizing nonzero while some chunks may have a different replica count; incremented with
+ *     each change
+ * @param replicasChosen whether a lower replica count was set although the cluster had enough nodes
+ *     for {@link #SAFE_REPLICAS}
  */
 public record VolumeRow(
         int id,
@@ -50,7 +51,10 @@ public record VolumeRow(
         this(id, name, chunkBytes, replicas, keyring, root, null);
     }
 
-    /** Whether only the slots of its members have its keys. */
+    /**
+     * Returns whether this is a private volume, whose keys are stored only in its members' key
+     * slots.
+     */
     public boolean isPrivate() {
         return owner != null;
     }
@@ -61,14 +65,15 @@ public record VolumeRow(
                 id, name, chunkBytes, replicas, keyring, root, next, resizing, replicasChosen);
     }
 
-    /** This volume as the holder of another keyring sees it. */
+    /** Returns a copy with another keyring. */
     public VolumeRow withKeyring(byte[] other) {
         return new VolumeRow(
                 id, name, chunkBytes, replicas, other, root, owner, resizing, replicasChosen);
     }
 
     /**
-     * This volume with a number of replicas for its new chunks, set in a cluster of these nodes.
+     * Returns a copy with another replica count for new chunks. The cluster's nodes determine
+     * {@code replicasChosen}.
      */
     public VolumeRow withReplicas(int count, List<NodeRow> nodes) {
         boolean chosen =
@@ -82,7 +87,10 @@ public record VolumeRow(
         return new VolumeRow(id, name, chunkBytes, count, keyring, root, owner, resizing, chosen);
     }
 
-    /** This volume while its chunks have yet to get its number of replicas. */
+    /**
+     * Returns a copy which records that existing chunks have yet to be brought to the volume's
+     * replica count.
+     */
     public VolumeRow resized() {
         return withResizing(resizing + 1);
     }

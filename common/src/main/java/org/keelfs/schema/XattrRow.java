@@ -5,7 +5,7 @@ import org.keelfs.model.Name;
 /**
  * An extended attribute.
  *
- * @param name the name with its namespace, "user.x"
- * @param value not to be changed
+ * @param name the name including its namespace, such as "user.x"
+ * @param value must not be modified
  */
 public record XattrRow(Name name, byte[] value) {}

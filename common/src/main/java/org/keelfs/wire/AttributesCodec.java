@@ -8,7 +8,7 @@ import org.keelfs.model.MappedIds;
 import org.keelfs.wire.proto.MetadataProto.Attr;
 import org.keelfs.wire.proto.MetadataProto.CallerValue;
 
-/** Attributes and callers on the wire. */
+/** Converts inode attributes and caller credentials to and from their protobuf messages. */
 public final class AttributesCodec {
     /** The permission bits of st_mode, with setuid, setgid and sticky. */
     private static final int PERMISSION_BITS = 0xFFF;

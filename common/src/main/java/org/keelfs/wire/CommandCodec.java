@@ -37,7 +37,10 @@ import org.keelfs.wire.proto.MetadataProto.SetXattrCommandValue;
 import org.keelfs.wire.proto.MetadataProto.UnlinkCommandValue;
 import org.keelfs.wire.proto.MetadataProto.WriteBackCommandValue;
 
-/** Encodes namespace commands and their outcomes, for the wire and for recorded answers. */
+/**
+ * Converts namespace commands and their outcomes to and from protobuf messages, which are used both
+ * on the wire and for the replies that the server records.
+ */
 public final class CommandCodec {
     private CommandCodec() {}
 
@@ -330,7 +333,10 @@ public final class CommandCodec {
         return out.build();
     }
 
-    /** The outcome without the lease, which travels beside it. */
+    /**
+     * Decodes the outcome of a command. It does not include the lease, which is transmitted
+     * alongside it.
+     */
     public static CommandOutcome decode(CommandResult in) {
         return new CommandOutcome(
                 in.getErrno() == 0 ? null : Errno.of(in.getErrno()),
@@ -342,7 +348,7 @@ public final class CommandCodec {
                 in.getUnlinked() == 0 ? null : new InodeId(in.getUnlinked()));
     }
 
-    /** Reads an answer that {@link #encode(CommandOutcome)} recorded. */
+    /** Parses a recorded reply that was produced by {@link #encode(CommandOutcome)}. */
     public static CommandResult parseResult(byte[] recorded) {
         try {
             return CommandResult.parseFrom(recorded);

@@ -21,17 +21,20 @@ import org.keelfs.base.Printable;
 import org.keelfs.wire.proto.LimitsProto;
 
 /**
- * Checks an encoded message against the limits of its fields (limits.proto). The check comes before
- * the decoding: two bytes of a frame can become an object of fifty. Thread-safe.
+ * Protects a server from oversized messages by checking an encoded message against the limits of
+ * its fields (limits.proto). The check runs before decoding, because two bytes of a frame can
+ * expand into an object of fifty. Thread-safe.
  */
 public final class FieldLimits {
-    /** Heap for one decoded message. The longest honest ones need 15 MB. */
+    /** Heap limit for one decoded message. The longest legitimate ones need 15 MB. */
     private static final long HEAP_BYTES_MAX = 16 << 20;
 
-    /** A server has the bytes of a message three times: encoded, decoded, and as its own values. */
+    /**
+     * A server holds three copies of a message's bytes: encoded, decoded, and as its own values.
+     */
     private static final int COPIES = 3;
 
-    /** Heap for a message or a text within another message. */
+    /** Estimated heap for a nested message or string. */
     private static final int OBJECT_BYTES = 64;
 
     private static final Map<Parser<?>, Shape> SHAPES = new ConcurrentHashMap<>();
@@ -59,12 +62,12 @@ public final class FieldLimits {
     }
 
     /**
-     * Checks a message, and overwrites the control characters in its strings with question marks.
-     * So no text of a peer can control a terminal later.
+     * Checks a message, and overwrites the control characters in its strings with question marks,
+     * so that text from a peer cannot control a terminal later.
      *
-     * @param parser of the kind of message
-     * @return about the bytes of heap that the message will take
-     * @throws IOException with a message of one line, when the message is garbled or beyond a limit
+     * @param parser the parser for the message's type
+     * @return the approximate number of heap bytes that the message will need
+     * @throws IOException with a one-line message, if the message is malformed or exceeds a limit
      */
     public static long check(byte[] message, Parser<?> parser) throws IOException {
         Shape shape = SHAPES.get(parser);
@@ -81,7 +84,7 @@ public final class FieldLimits {
      * Decodes a message that has passed {@link #check}, without its unknown fields. These fields
      * have no limits, so no server may keep them.
      */
-    @SuppressWarnings("unchecked") // All generated messages are full ones, as check needs them too.
+    @SuppressWarnings("unchecked") // Generated messages are never lite, as check() requires.
     public static <M extends MessageLite> M decode(byte[] message, Parser<M> parser)
             throws IOException {
         return (M) DiscardUnknownFieldsParser.wrap((Parser<Message>) parser).parseFrom(message);
@@ -97,7 +100,8 @@ public final class FieldLimits {
                     new Rule(
                             field,
                             field.getLiteType().getWireType(),
-                            // The parser would join the lists of a message that comes twice.
+                            // A singular field may occur only once, because the parser would
+                            // concatenate the lists of a message that occurs twice.
                             field.isRepeated() ? limit(field, LimitsProto.maxCount) : 1,
                             limit(field, LimitsProto.maxBytes),
                             limit(field, LimitsProto.maxTotalBytes),
@@ -120,9 +124,10 @@ public final class FieldLimits {
             Rule rule = number < shape.byNumber().length ? shape.byNumber()[number] : null;
             boolean hasLength = wireType == WireFormat.WIRETYPE_LENGTH_DELIMITED;
             if (rule == null && wireType != WireFormat.WIRETYPE_START_GROUP && in.skipField(tag)) {
-                continue; // The peer may be of the next release. The decoding drops the field.
+                continue; // The peer may run a newer release. Decoding drops the field.
             }
-            // The parser would take a field of another type for an unknown one.
+            // Reject a field with the wrong wire type, because the parser would treat it as an
+            // unknown field.
             if (rule == null
                     || (wireType != rule.wireType() && !(hasLength && rule.field().isPackable()))) {
                 throw new IOException(shape.name() + " has no such field " + number);
@@ -170,7 +175,10 @@ public final class FieldLimits {
         return 1;
     }
 
-    /** The parser refuses bytes that are not UTF-8. No control character has more than three. */
+    /**
+     * Replaces the control characters in a string with question marks. Invalid UTF-8 is left for
+     * the parser to reject. No control character is longer than three bytes.
+     */
     private void hideControls(int from, int end) {
         for (int at = from; at < end; at++) {
             int first = bytes[at] & 0xff;

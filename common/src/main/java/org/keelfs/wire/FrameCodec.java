@@ -61,8 +61,8 @@ public final class FrameCodec {
     }
 
     /**
-     * Writes the frame without the payload at the buffer's position. The buffer has room for {@link
-     * #prefixLength} bytes.
+     * Writes the frame without its payload at the buffer's position. The buffer must have space for
+     * {@link #prefixLength} bytes.
      */
     public static void encodePrefix(
             RpcHeader header, @Nullable MessageLite body, int payloadLength, ByteBuffer out) {
@@ -95,7 +95,10 @@ public final class FrameCodec {
         }
     }
 
-    /** Decodes a frame. The buffer runs from behind the length to the frame's end. */
+    /**
+     * Decodes a frame. The buffer must extend from just after the length prefix to the end of the
+     * frame.
+     */
     public static Frame decode(ByteBuffer frame) throws GarbledFrameException {
         int start = frame.position();
         int total = frame.remaining();

@@ -1,6 +1,6 @@
 package org.keelfs.wire;
 
-/** Bytes from the network that make no sense. The connection to the sender ends. */
+/** Reports malformed bytes from the network. The connection to the sender is closed. */
 public final class GarbledFrameException extends Exception {
     private static final long serialVersionUID = 1L;
 

@@ -15,7 +15,7 @@ import org.keelfs.wire.proto.MetadataProto.LockStatus;
 import org.keelfs.wire.proto.MetadataProto.LockValue;
 import org.keelfs.wire.proto.MetadataProto.LockWanted;
 
-/** File locks on the wire. */
+/** Converts file lock operations and their results to and from protobuf messages. */
 public final class LockCodec {
     private LockCodec() {}
 
@@ -105,7 +105,10 @@ public final class LockCodec {
                 value.getProcess());
     }
 
-    /** The reply to an answer. The answer GRACE has no reply: the call itself ends BUSY. */
+    /**
+     * Encodes a result as a reply. GRACE has no reply, because the call itself fails with BUSY in
+     * that case.
+     */
     public static LockReply encode(LockAnswer answer, long serverIncarnation) {
         LockReply.Builder reply =
                 LockReply.newBuilder()
@@ -133,7 +136,7 @@ public final class LockCodec {
         };
     }
 
-    /** The answer of a reply, or null when this version does not know it. */
+    /** Decodes the result in a reply, or returns null if this release does not know its status. */
     public static @Nullable LockAnswer decode(LockReply reply) {
         LockAnswer.Status status =
                 switch (reply.getStatus()) {

@@ -3,25 +3,27 @@ package org.keelfs.wire;
 import org.keelfs.model.Payload;
 
 /**
- * Limits of what one message carries, for the code that splits or counts by them. So every message
- * and every answer fits a frame ({@link FrameCodec#FRAME_BYTES_MAX}).
+ * Limits on how much one message carries, so that every request and reply fits into a frame ({@link
+ * FrameCodec#FRAME_BYTES_MAX}). Senders use them to split their work into messages.
  *
- * <p>The limits that a server enforces are options of the fields ({@link FieldLimits}). {@code
- * MessageLimitsTest} compares both, and fails when a new field has no limit.
+ * <p>The limits that a server enforces are options on the protobuf fields ({@link FieldLimits}).
+ * {@code MessageLimitsTest} compares the two, and fails if a new field has no limit.
  */
 public final class MessageLimits {
     /**
-     * Layouts of one LAYOUT. Each takes up to 4.5 kB of the answer: seven replicas, each with its
+     * Layouts per LAYOUT call. Each takes up to 4.5 kB of the reply: seven replicas, each with its
      * name, its host and a capability.
      */
     public static final int LAYOUTS_MAX = 880;
 
-    /** Chunk indexes that one LAYOUT may find, for all its wants together; 10 bytes each. */
+    /**
+     * Chunk indexes that one LAYOUT call may find, over all ranges that it requests; 10 bytes each.
+     */
     public static final int FOUND_CHUNKS_MAX = 1_024;
 
     /**
      * Chunks with a hint in one RETURN_LEASE, about 45 bytes each. A chunk without a hint costs its
-     * next user one round trip more.
+     * next user an extra round trip.
      */
     public static final int HAND_OVERS_MAX = 16_384;
 
@@ -43,7 +45,7 @@ public final class MessageLimits {
     /** Leases of one RETURN_LEASES. */
     public static final int RETURNS_MAX = 512;
 
-    /** One RETURN_LEASES ends with the lease that reaches this many bytes. */
+    /** A RETURN_LEASES batch is closed with the lease that brings it to this many bytes. */
     public static final int RETURNS_BYTES = 1 << 20;
 
     /** Recalls of one RECALL; 30 bytes each. */
@@ -55,7 +57,9 @@ public final class MessageLimits {
     /** A page of a directory, or of grants, ends with the entry that reaches this many bytes. */
     public static final int ENTRIES_BYTES = 1 << 20;
 
-    /** Chunks of one CHUNK_REPORT, 9 bytes each; the answer may order each of them dropped. */
+    /**
+     * Chunks per CHUNK_REPORT, 9 bytes each. The reply may tell the node to drop every one of them.
+     */
     public static final int REPORTED_CHUNKS_MAX = 50_000;
 
     /** Dropped chunks, and damaged ones, that one HEARTBEAT reports; 8 bytes each. */
@@ -64,37 +68,40 @@ public final class MessageLimits {
     /** Chunks with damaged sectors that one HEARTBEAT reports: the server looks each of them up. */
     public static final int UNREADABLE_CHUNKS_MAX = 16;
 
-    /** Ranges without a good copy that a node names of one chunk. It counts the others. */
+    /** Ranges without a good copy that a node lists for one chunk. Any others are only counted. */
     public static final int LOST_RUNS_MAX = 32;
 
     /**
-     * Written sectors of a chunk that moves as one of many. Up to this size, the round trips and
-     * syncs of a move cost more than its bytes.
+     * A chunk with at most this many written sectors is small, and many such chunks are moved at a
+     * time. Up to this size, the round trips and syncs of a move cost more than its bytes.
      */
     public static final int SMALL_CHUNK_SECTORS_MAX = 32;
 
     /** Moves of small chunks at a time, in the whole cluster. One node may get all of them. */
     public static final int SMALL_MOVES_MAX = 512;
 
-    /** Orders to drop a chunk in one answer to a HEARTBEAT; 25 bytes each. */
+    /** Instructions to drop a chunk per HEARTBEAT reply; 25 bytes each. */
     public static final int DROPS_MAX = 4_096;
 
-    /** Deleted chunks that a status counts. Other calls wait for ten milliseconds of reading. */
+    /**
+     * Deleted chunks that a status request counts at most. Reading that many delays other calls by
+     * ten milliseconds.
+     */
     public static final int GARBAGE_COUNTED_MAX = 10_000;
 
     /** Operations of one SECTORS, each with up to 250 bytes of capability. */
     public static final int OPERATIONS_MAX = 1_024;
 
     /**
-     * Bytes that operations with values and their answers take in one SECTORS, as {@link
-     * RegisterCodec#bytesMax} counts them: a run of 1 MiB and small ones beside it.
+     * Bytes that operations with sector data, and their replies, may take in one SECTORS call, as
+     * counted by {@link RegisterCodec#bytesMax}. This allows a run of 1 MiB plus some small ones.
      */
     public static final int LARGE_OPERATIONS_BYTES_MAX =
             256 * Payload.STORED_SECTOR_BYTES + (64 << 10);
 
     /**
-     * The same for operations without values. Only STAMPS come near it: two of whole chunks of 64
-     * MiB fill it.
+     * Bytes that operations without sector data, and their replies, may take in one SECTORS call.
+     * Only STAMPS comes close: two of them for whole 64 MiB chunks reach the limit.
      */
     public static final int SMALL_OPERATIONS_BYTES_MAX = 2 << 20;
 
@@ -104,13 +111,16 @@ public final class MessageLimits {
      */
     public static final int PUSH_BYTES_MIN = 32 * Payload.STORED_SECTOR_BYTES;
 
-    /** Time in which a relay passes bytes on. Then it answers without the slower targets. */
+    /**
+     * Time that a relay spends forwarding data. After that it replies without waiting for the
+     * slower targets.
+     */
     public static final long FORWARD_MS = 2_000;
 
     /** Replicas of a chunk. Beyond seven a quorum waits for more nodes than fail together. */
     public static final int REPLICAS_MAX = 7;
 
-    /** Storage nodes that are not removed. Each takes up to 1.3 kB of an answer to STATUS. */
+    /** Storage nodes that are not removed. Each takes up to 1.3 kB of a STATUS reply. */
     public static final int NODES_MAX = 1_000;
 
     /** Volumes of a cluster. Each takes up to 1.3 kB of their list. */
@@ -122,7 +132,7 @@ public final class MessageLimits {
      */
     public static final int STARTS_MAX = 1_024;
 
-    /** Findings of one answer to FSCK; up to 8 kB each. */
+    /** Findings per FSCK reply; up to 8 kB each. */
     public static final int FINDINGS_MAX = 256;
 
     /** Bytes of a path or a detail in a finding of FSCK, each. */
@@ -140,7 +150,7 @@ public final class MessageLimits {
     /** Revoked names; up to 80 bytes each. */
     public static final int REVOCATIONS_MAX = 10_000;
 
-    /** Certificates of one answer to CERTIFICATES; about 100 bytes each. */
+    /** Certificates per CERTIFICATES reply; about 100 bytes each. */
     public static final int CERTIFICATES_SHOWN_MAX = 1_000;
 
     /** Certificates of one RECORD_CERTIFICATES. */
@@ -161,34 +171,36 @@ public final class MessageLimits {
     /** Waits that a mount reports with each renewal. */
     public static final int REPORTED_WAITS_MAX = 4;
 
-    /** Mounts of one answer to STATUS; up to 13 kB each, usually 300 bytes. */
+    /** Mounts per STATUS reply; up to 13 kB each, usually 300 bytes. */
     public static final int MOUNTS_SHOWN_MAX = 256;
 
-    /** Bytes of one node in a status, so that the most nodes fit into the reply. */
+    /**
+     * Bytes per node in a status, chosen so that the maximum number of nodes fits into the reply.
+     */
     public static final int NODE_SHOWN_BYTES_MAX = 1_500;
 
     /** Bytes of the mounts in a status together. */
     public static final int MOUNTS_SHOWN_BYTES_MAX = 1 << 20;
 
-    /** Leases and locks of one answer to EXPLAIN. */
+    /** Leases and locks per EXPLAIN reply. */
     public static final int BLOCKERS_MAX = 256;
 
-    /** Throttled holders of one answer to STATUS. */
+    /** Throttled certificate holders per STATUS reply. */
     public static final int THROTTLED_MAX = 64;
 
     /** Volumes whose replication the status shows. */
     public static final int REPLICATIONS_MAX = 512;
 
-    /** Bytes of a packed diagnosis. A thousand threads and a long log have 300 kB. */
+    /** Bytes of a packed diagnostic report. A thousand threads and a long log take 300 kB. */
     public static final int DIAGNOSIS_BYTES_MAX = 3 << 20;
 
     /** Bytes of a mount's identity. The server keeps it for each session. */
     public static final int MOUNT_ID_BYTES_MAX = 16;
 
-    /** Users, groups, roles or hosts of one answer to LIST_PEOPLE; up to 4.5 kB each. */
+    /** Users, groups, roles or hosts per LIST_PEOPLE reply; up to 4.5 kB each. */
     public static final int PEOPLE_SHOWN_MAX = 200;
 
-    /** Groups of one user, besides her primary group. */
+    /** Groups of one user, not counting the primary group. */
     public static final int USER_GROUPS_MAX = 64;
 
     /** Bytes of an encrypted wallet: the secrets of about 200 volumes. */
@@ -196,7 +208,7 @@ public final class MessageLimits {
 
     private MessageLimits() {}
 
-    /** Members of a private volume beside its owner. */
+    /** Members of a private volume, not counting its owner. */
     public static final int VOLUME_MEMBERS_MAX = 32;
 
     /** Generations of the keys of a private volume. Each key slot has all of them. */

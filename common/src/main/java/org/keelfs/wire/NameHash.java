@@ -10,7 +10,7 @@ public final class NameHash {
 
     private NameHash() {}
 
-    /** The same in each process. */
+    /** Returns the hash of a name, which is identical in every process. */
     public static int of(String name) {
         var crc = new CRC32C();
         crc.update(name.getBytes(StandardCharsets.UTF_8));

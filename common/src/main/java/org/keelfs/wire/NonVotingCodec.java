@@ -3,7 +3,10 @@ package org.keelfs.wire;
 import org.keelfs.register.NonVoting;
 import org.keelfs.wire.proto.MetadataProto.NonVotingValue;
 
-/** {@link NonVoting} in a registration and in its answer. */
+/**
+ * Converts {@link NonVoting} to and from the message used in a node's registration and in the reply
+ * to it.
+ */
 public final class NonVotingCodec {
     private NonVotingCodec() {}
 

@@ -16,8 +16,8 @@ import org.keelfs.wire.proto.PackProto.PackFormValue;
 import org.keelfs.wire.proto.PackProto.PackValue;
 
 /**
- * Converts packs to the messages of packs.proto and back. A message with impossible values gives
- * EINVAL.
+ * Converts erasure-coded chunks (packs) to and from the messages of packs.proto. A message with
+ * impossible values causes EINVAL.
  */
 public final class PackCodec {
     private PackCodec() {}

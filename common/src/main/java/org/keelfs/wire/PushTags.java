@@ -6,7 +6,10 @@ import java.security.MessageDigest;
 import org.keelfs.crypto.OneTimeTag;
 import org.keelfs.wire.proto.NodeProto.PushTag;
 
-/** Makes and checks the proof that pushed bytes are those of the client. Stateless. */
+/**
+ * Creates and verifies the authentication tags that prove to a replica that pushed data is what the
+ * client sent, even if another node relayed it. Stateless.
+ */
 public final class PushTags {
     private PushTags() {}
 

@@ -37,21 +37,24 @@ import org.keelfs.wire.proto.NodeProto.ValuesResult;
 import org.keelfs.wire.proto.NodeProto.WriteOp;
 
 /**
- * Register requests and replies as messages of {@code node.proto}. The bytes of their values travel
- * beside the message, in the order of the operations.
+ * Converts the requests and replies of the sector replication protocol (the register protocol) to
+ * and from the messages of {@code node.proto}. The sector data is sent as payload after the
+ * message, in the order of the operations.
  *
- * <p>Encoding adds one count to each piece of payload, which the call takes over. Decoding cuts the
- * payload into slices that share its count: retain a slice to keep it. Bytes that make no sense end
- * in {@link GarbledFrameException} and never in another exception.
+ * <p>Encoding adds one reference to each payload buffer, which the call then owns. Decoding splits
+ * the payload into slices that share its reference count, so retain a slice to keep it. Malformed
+ * input always causes a {@link GarbledFrameException}, never another exception.
  */
 public final class RegisterCodec {
-    /** Sectors of the largest chunk, 64 MiB. No run ends after them. */
+    /** Number of sectors in the largest chunk, 64 MiB. No run extends beyond that. */
     public static final int CHUNK_SECTORS_MAX = 16_384;
 
-    /** Most bytes of a run with its timestamp in a message. */
+    /** Maximum encoded size of a run with its timestamp. */
     public static final int RUN_BYTES_MAX = 48;
 
-    /** Most bytes of an operation and its answer together, without runs and values. */
+    /**
+     * Maximum encoded size of an operation and its reply together, excluding runs and sector data.
+     */
     private static final int OPERATION_BYTES_MAX = 128;
 
     private static final Empty EMPTY = Empty.getDefaultInstance();
@@ -67,7 +70,7 @@ public final class RegisterCodec {
      */
     public record Operation(int capability, RegisterRequest request) {}
 
-    /** A message and the payload that travels behind it. */
+    /** A message and the payload that follows it. */
     public record Encoded<M>(M message, List<PayloadBuffer> payload) {}
 
     /** Encodes many operations into one frame. */
@@ -81,7 +84,7 @@ public final class RegisterCodec {
         return new Encoded<>(batch.build(), payload);
     }
 
-    /** Bytes of values that the request carries or asks for. */
+    /** Returns the bytes of sector data that the request carries or asks for. */
     public static int valueBytes(RegisterRequest request) {
         return switch (request) {
             case RegisterRequest.Write write ->
@@ -103,8 +106,8 @@ public final class RegisterCodec {
     }
 
     /**
-     * The most bytes that the request and its answer take together, values included. Every
-     * requested sector may have a timestamp of its own.
+     * Returns an upper bound on the size of the request and its reply together, including sector
+     * data. It assumes that every requested sector has its own timestamp.
      */
     public static int bytesMax(RegisterRequest request) {
         int runs =
@@ -138,7 +141,7 @@ public final class RegisterCodec {
         return operations;
     }
 
-    /** Encodes the answers in the order of the operations. */
+    /** Encodes the replies in the order of the operations. */
     public static Encoded<SectorBatchReply> encodeReplies(List<SectorAnswer> answers) {
         var batch = SectorBatchReply.newBuilder();
         var payload = new ArrayList<PayloadBuffer>();
@@ -149,9 +152,9 @@ public final class RegisterCodec {
     }
 
     /**
-     * Decodes the answers.
+     * Decodes the replies to a batch.
      *
-     * @param operations how many were sent
+     * @param operations how many operations were sent
      */
     public static List<SectorAnswer> decodeReplies(
             SectorBatchReply batch, PayloadBuffer payload, int operations)
@@ -394,7 +397,7 @@ public final class RegisterCodec {
     }
 
     /**
-     * Adds the bytes of a value to the payload, with a count for the call. Returns whether the
+     * Adds the bytes of a value to the payload, retaining them for the call. Returns whether the
      * value is a hole.
      */
     private static boolean collect(

@@ -8,7 +8,7 @@ import org.keelfs.wire.proto.MetadataProto.IdRangeValue;
 import org.keelfs.wire.proto.MetadataProto.RightsValue;
 import org.keelfs.wire.proto.MetadataProto.RoleValue;
 
-/** Converts the rights of a session to their message and back. */
+/** Converts the permissions of a session to and from their protobuf message. */
 public final class RightsCodec {
     private RightsCodec() {}
 
@@ -38,7 +38,7 @@ public final class RightsCodec {
         };
     }
 
-    /** An unknown role counts as the weakest one. */
+    /** Decodes a role. An unknown role is treated as the least privileged one. */
     public static VolumeRole decode(RoleValue role) {
         return switch (role) {
             case ROLE_READER, UNRECOGNIZED -> VolumeRole.READER;

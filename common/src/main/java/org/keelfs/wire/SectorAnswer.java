@@ -2,16 +2,16 @@ package org.keelfs.wire;
 
 import org.keelfs.register.RegisterReply;
 
-/** A node's answer to one operation of a batch. */
+/** A storage node's reply to one operation of a batch. */
 public sealed interface SectorAnswer {
-    /** The replica answered. */
+    /** The replica processed the operation and replied. */
     record Replied(RegisterReply reply) implements SectorAnswer {}
 
     /**
-     * The node refused the operation.
+     * The node rejected the operation's capability.
      *
-     * @param renewable whether the capability is only too old: get a new one and send the operation
-     *     again
+     * @param renewable whether the capability is merely too old, in which case the caller gets a
+     *     new one and sends the operation again
      */
     record CapabilityRefused(boolean renewable) implements SectorAnswer {}
 }

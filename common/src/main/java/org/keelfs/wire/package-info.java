@@ -1,4 +1,4 @@
-/** Frames and codecs: the only place where bytes and messages meet. */
+/** Framing and codecs. This is the only place that converts between bytes and messages. */
 @NullMarked
 package org.keelfs.wire;
 

@@ -31,8 +31,8 @@ public class Keelfs {
     }
 
     /**
-     * The command line with the command of this name only, or with all commands when there is none.
-     * To describe all commands takes a quarter of a second of CPU time.
+     * Builds the command line with only the named command, or with all commands if there is no such
+     * command. Building the descriptions of all commands takes a quarter of a second of CPU time.
      */
     static CommandLine commandLine(String name) {
         Optional<Class<?>> command =
@@ -55,8 +55,9 @@ public class Keelfs {
     }
 
     /**
-     * Runs the last command of the line. {@code heal --dir DIR pause} is refused: {@code pause}
-     * would not see DIR, and pause the healing of another cluster.
+     * Runs the innermost subcommand, and rejects options given before it. In {@code heal --dir DIR
+     * pause}, for example, {@code pause} would not see DIR and would pause healing in another
+     * cluster.
      */
     private static int runLast(ParseResult parsed) {
         ParseResult each = parsed;

@@ -1,4 +1,4 @@
-/** The entry of the command line. The commands are in the packages below. */
+/** The entry point of the command line. The commands are in the subpackages. */
 @NullMarked
 package org.keelfs.cli;
 

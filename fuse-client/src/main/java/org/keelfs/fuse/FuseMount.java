@@ -8,28 +8,32 @@ import org.keelfs.client.lease.KernelCache;
 import org.keelfs.fuse.kernel.MountException;
 
 /**
- * A file system that is mounted through an adapter. The mount is made in two steps, because the
- * file system needs {@link #cache} before {@link #start} gets the file system. Thread-safe.
+ * A file system that is mounted through an adapter. Mounting takes two steps, because the file
+ * system needs {@link #cache} before it can be passed to {@link #start}. Thread-safe.
  *
- * <p>After {@link #unmount}, requests (write-back, forgets) still come until {@link #awaitEnd}
- * returns true. A thread that serves the mount must never touch files in it.
+ * <p>After {@link #unmount}, requests (write-back, forgets) keep arriving until {@link #awaitEnd}
+ * returns true. A thread that serves the mount must never access files in it.
  */
 public interface FuseMount extends AutoCloseable {
     /** The kernel's caches of this mount. Calls before the start and after the end do nothing. */
     KernelCache cache();
 
-    /** Counts the operations of programs on this mount. */
+    /** Counts the operations of applications on this mount. */
     Activity activity();
 
     /**
-     * Mounts and serves. Returns when the mount can be used. Call it once.
+     * Mounts the file system and starts serving it. Returns when the mount can be used. Call it
+     * once.
      *
-     * @param inspector answers questions about the mount
+     * @param inspector serves queries about the mount
      * @throws MountException with a message for the user
      */
     void start(FileSystem fileSystem, Inspector inspector);
 
-    /** The same for a file system that has nothing to tell. */
+    /**
+     * Mounts and serves a file system without an inspector, so that every query gets an empty
+     * reply.
+     */
     default void start(FileSystem fileSystem) {
         start(fileSystem, (_, _, _) -> new byte[0]);
     }
@@ -44,19 +48,22 @@ public interface FuseMount extends AutoCloseable {
      */
     void unmount();
 
-    /** Removes the mount from the tree. The mount ends when the last program stops using it. */
+    /**
+     * Detaches the mount from the directory tree. The mount terminates when the last application
+     * stops using it.
+     */
     void detach();
 
     /**
-     * Ends the connection by force, also of a detached mount. All requests of programs fail at
-     * once. Problems are logged.
+     * Forcibly closes the connection to the kernel, even of a detached mount. All requests of
+     * applications fail immediately. Problems are logged.
      */
     void abort();
 
-    /** Waits until the last request is answered. Returns false when the time is over. */
+    /** Waits until the last request has been replied to. Returns false on timeout. */
     boolean awaitEnd(Duration timeout);
 
-    /** Unmounts, lazily when the mount is busy, and waits some time for the end. */
+    /** Unmounts, lazily if the mount is busy, and waits a limited time for it to terminate. */
     @Override
     void close();
 }

@@ -6,7 +6,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 
-/** Runs the calls of one connection beside the event loop, and can interrupt them. Thread-safe. */
+/**
+ * Runs the device calls of one connection off the event loop, and can interrupt them. Thread-safe.
+ */
 final class DeviceCalls {
     private final Executor executor;
     private final Set<Thread> running = new HashSet<>();
@@ -24,7 +26,7 @@ final class DeviceCalls {
     /**
      * Starts a call.
      *
-     * @param afterwards runs in any case; gets whether the call ran and returned
+     * @param afterwards always runs, and is told whether the call ran and returned normally
      */
     void start(Runnable call, Consumer<Boolean> afterwards) {
         onStarted();

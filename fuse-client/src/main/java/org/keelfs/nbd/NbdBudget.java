@@ -5,11 +5,11 @@ import java.util.SequencedSet;
 import java.util.concurrent.Executor;
 
 /**
- * Bounds the buffers of all connections. Confined to the event loop. Connections are served in the
- * order of their asking, so small requests cannot starve a large one.
+ * Limits the total buffer memory of all connections. Connections are served in first-come,
+ * first-served order, so that small requests cannot starve a large one. Confined to the event loop.
  */
 final class NbdBudget {
-    /** Room for four requests of the greatest size, with their headers. */
+    /** Enough for four requests of the maximum size, with their headers. */
     private static final long BYTES_MAX = 129L << 20;
 
     private final Executor eventLoop;
@@ -21,9 +21,10 @@ final class NbdBudget {
     }
 
     /**
-     * Takes bytes if they are free and no other connection asked first.
+     * Reserves bytes if they are free and no other connection has asked first.
      *
-     * @param retry stands for the connection; after a refusal, it runs when a new try may succeed
+     * @param retry identifies the connection; after a refusal, it is run when another attempt may
+     *     succeed
      */
     boolean tryTake(int bytes, Runnable retry) {
         boolean isNext = waiting.isEmpty() || waiting.getFirst().equals(retry);

@@ -16,10 +16,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Moves the bytes of one client. Confined to the event loop.
+ * Handles the socket of one NBD client: runs the handshake, reads requests, starts their device
+ * calls and writes the replies. Confined to the event loop.
  *
- * <p>A request has one buffer, from its header until the socket has taken its reply. While no
- * buffer may be taken, the socket is not read.
+ * <p>Each request holds one buffer, from the arrival of its header until the socket has accepted
+ * its reply. While no buffer is available, the socket is not read.
  */
 final class NbdConnection extends ChannelInboundHandlerAdapter {
     private static final Logger LOG = LoggerFactory.getLogger(NbdConnection.class);
@@ -27,7 +28,10 @@ final class NbdConnection extends ChannelInboundHandlerAdapter {
     /** The queue depth of the kernel's client. */
     private static final int REQUESTS_MAX = 128;
 
-    /** A quarter of the budget, so a client that reads no replies does not stop the others. */
+    /**
+     * Buffer limit of one connection. It is a quarter of the budget, so that a client that reads no
+     * replies does not block the others.
+     */
     private static final int BYTES_MAX = 32 << 20;
 
     private final Channel channel;
@@ -45,20 +49,24 @@ final class NbdConnection extends ChannelInboundHandlerAdapter {
     /** A write whose payload has not arrived in full. */
     private @Nullable Incoming incoming;
 
-    /** Calls of the device, and replies that the socket has not taken. */
+    /** Number of device calls in progress, and of replies that the socket has not accepted yet. */
     private int inFlight;
 
     private int takenBytes;
     private boolean isInputOver;
     private boolean isEnding;
 
-    /** The calls of connections that had ended when the handshake of this one did. */
+    /**
+     * Completes when the device calls have finished for all connections that were closed by the end
+     * of this one's handshake.
+     */
     private final CompletableFuture<Boolean> predecessors = new CompletableFuture<>();
 
     private record Incoming(NbdRequest request, ByteBuf buffer) {}
 
     /**
-     * @param closedCalls gives the end of all calls of closed connections
+     * @param closedCalls supplies a future that completes when all calls of closed connections have
+     *     finished
      */
     NbdConnection(
             Channel channel,
@@ -89,7 +97,10 @@ final class NbdConnection extends ChannelInboundHandlerAdapter {
         calls.start(this::askSize, _ -> channel.eventLoop().execute(this::onDone));
     }
 
-    /** Runs beside the event loop: the answer may need a server. */
+    /**
+     * Fetches the device's size and begins the handshake. Runs off the event loop, because it may
+     * have to query a server.
+     */
     private void askSize() {
         try {
             var begun = new NbdHandshake(export, export.device().size());
@@ -135,7 +146,10 @@ final class NbdConnection extends ChannelInboundHandlerAdapter {
         }
     }
 
-    /** A client may close right after its disconnect request, which may still wait in the input. */
+    /**
+     * Aborts the connection at the end of its input, unless the input ends with a disconnect
+     * request. A client may close right after that request, which may still be unprocessed.
+     */
     private void onEndOfInput() {
         if (isEnding) {
             return;
@@ -165,7 +179,7 @@ final class NbdConnection extends ChannelInboundHandlerAdapter {
         channel.config().setAutoRead(needsInput && !isEnding);
     }
 
-    /** Returns whether the connection goes on. */
+    /** Processes handshake input, and returns whether the connection stays open. */
     private boolean negotiate(NbdHandshake negotiation) {
         ByteBuf replies = channel.alloc().buffer();
         NbdHandshake.Phase phase = negotiation.read(input, replies);
@@ -179,7 +193,10 @@ final class NbdConnection extends ChannelInboundHandlerAdapter {
         return !isEnding;
     }
 
-    /** Starts requests until the input or a limit is reached. Returns true for the input. */
+    /**
+     * Starts requests until the input is exhausted or a limit is reached. Returns true if more
+     * input is needed.
+     */
     private boolean readRequests(NbdTransmission terms) {
         while (true) {
             if (incoming != null) {
@@ -267,7 +284,10 @@ final class NbdConnection extends ChannelInboundHandlerAdapter {
         maybeEnd();
     }
 
-    /** Takes no more requests, and closes when those in flight are answered. */
+    /**
+     * Accepts no more requests, and closes the connection once those in flight have been replied
+     * to.
+     */
     void finish() {
         if (!isEnding) {
             isEnding = true;

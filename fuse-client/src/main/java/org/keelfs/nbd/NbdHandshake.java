@@ -63,7 +63,7 @@ final class NbdHandshake {
     /** One sector. A smaller write has to read its sector first. */
     private static final int BLOCK_BYTES_PREFERRED = 4096;
 
-    /** Room for several strings of the greatest length, 4,096 bytes. */
+    /** Size limit of an option, enough for several strings of the maximum length of 4,096 bytes. */
     private static final int OPTION_BYTES_MAX = 32 << 10;
 
     /** Clients send about ten options. The limit bounds the replies that a client leaves unread. */
@@ -149,7 +149,10 @@ final class NbdHandshake {
         reply(out, option, last, Unpooled.EMPTY_BUFFER);
     }
 
-    /** This old option has no reply for an error. */
+    /**
+     * Handles the old EXPORT_NAME option, which has no error reply, so an unknown name closes the
+     * connection.
+     */
     private void exportName(ByteBuf data, ByteBuf out) {
         if (isExported(data.toString(StandardCharsets.UTF_8))) {
             out.writeLong(size)

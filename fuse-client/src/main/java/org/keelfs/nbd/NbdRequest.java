@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The header of a request ("Request message" in the protocol document).
  *
- * @param cookie the client finds the reply by this number
+ * @param cookie the number by which the client matches the reply to the request
  * @param offset unsigned
  */
 record NbdRequest(int flags, int type, long cookie, long offset, long length) {

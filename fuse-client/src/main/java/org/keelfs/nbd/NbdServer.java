@@ -46,10 +46,10 @@ public final class NbdServer implements AutoCloseable {
     /** Far more than clients open. Further clients wait in the backlog of the socket. */
     static final int CONNECTIONS_MAX = 64;
 
-    /** Of sun_path in unix(7), without the final zero. */
+    /** Length of sun_path in unix(7), without the terminating NUL. */
     private static final int PATH_BYTES_MAX = 107;
 
-    /** Of st_mode in inode(7). */
+    /** File type bits of st_mode, from inode(7). */
     private static final int TYPE_MASK = 0170000;
 
     private static final int TYPE_SOCKET = 0140000;

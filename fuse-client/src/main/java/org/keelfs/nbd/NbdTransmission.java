@@ -13,10 +13,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Checks requests, calls the device and encodes the replies, on the terms of one handshake
- * ("Transmission" in the protocol document). Thread-safe.
+ * Validates requests, calls the device and encodes the replies, using the options that one
+ * handshake negotiated ("Transmission" in the protocol document). Thread-safe.
  *
- * @param size of the device, as the client was told
+ * @param size the size of the device that was reported to the client
  */
 record NbdTransmission(
         NbdExport export, long size, boolean isStructured, boolean hasAllocationContext) {
@@ -30,7 +30,7 @@ record NbdTransmission(
     private static final int TYPE_ERROR = 0x8001;
     private static final int STATE_HOLE_AND_ZERO = 3;
 
-    /** Room for each reply, without its data or extents. */
+    /** Buffer space for a reply, excluding its data or extents. */
     private static final int REPLY_BYTES = 28;
 
     private static final int EXTENT_BYTES = 8;
@@ -55,10 +55,10 @@ record NbdTransmission(
     }
 
     /**
-     * Runs a request, and replaces its payload in the buffer by the reply. May wait.
+     * Executes a request, and replaces its payload in the buffer with the reply. May block.
      *
-     * @param earlier calls of closed connections. A write of a killed client must not overwrite one
-     *     of its successor
+     * @param earlier the calls of closed connections, which must finish first so that a killed
+     *     client's write cannot overwrite one from its successor
      */
     void answer(NbdRequest request, ByteBuf buffer, Future<?> earlier) {
         Errno refusal = refusal(request);
@@ -185,7 +185,10 @@ record NbdTransmission(
         buffer.clear().writeInt(SIMPLE_MAGIC).writeInt(error).writeLong(request.cookie());
     }
 
-    /** Each structured reply of this server is one chunk. */
+    /**
+     * Writes the header of a structured reply. This server always sends such a reply as a single
+     * NBD chunk.
+     */
     private static void structuredHeader(NbdRequest request, int type, int length, ByteBuf buffer) {
         buffer.clear().writeInt(STRUCTURED_MAGIC).writeShort(FLAG_DONE).writeShort(type);
         buffer.writeLong(request.cookie()).writeInt(length);

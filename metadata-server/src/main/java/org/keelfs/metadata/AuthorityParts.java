@@ -36,14 +36,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The parts of a metadata server's process that use the key of the cluster's authority. Each server
- * has its join port open, renews its own certificate, and tells the leader which certificates its
- * directory has. Thread-safe.
+ * The parts of a metadata server that use the key of the cluster's certificate authority (CA).
+ * Every server, whether or not it is the leader, listens on its join port, renews its own
+ * certificate, and reports the certificates in its CA directory to the leader. Thread-safe.
  */
 final class AuthorityParts implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(AuthorityParts.class);
 
-    /** Pause between two looks at the directory of the authority. */
+    /** Interval at which the CA directory is polled. */
     private static final long POLL_INTERVAL_MS = 3_000;
 
     private static final long CALL_TIMEOUT_MS = 10_000;
@@ -59,7 +59,7 @@ final class AuthorityParts implements AutoCloseable {
     /** The services of the present term. */
     private record Leading(IssuedCertificates issued, JoinPort.JoinHandlers joins) {}
 
-    /** Reads the key of the authority. Starts nothing. */
+    /** Reads the CA key. Starts nothing. */
     AuthorityParts(MetadataConfig config, RpcTransport transport) throws IOException {
         this.config = config;
         this.transport = transport;
@@ -80,10 +80,10 @@ final class AuthorityParts implements AutoCloseable {
     }
 
     /**
-     * Starts the parts that run in and between all terms.
+     * Starts the parts that run whether or not this server is the leader.
      *
      * @param identity reads the server's own certificate
-     * @param reload shows a renewed certificate on all transports
+     * @param reload installs a renewed certificate on all transports
      */
     void start(
             MetadataGroup group, Supplier<TlsIdentity> identity, CertificateRenewer.Reload reload)
@@ -107,7 +107,7 @@ final class AuthorityParts implements AutoCloseable {
         execute(() -> watch(new AuthorityDirectory(key), group));
     }
 
-    /** Runs a task that may wait, on a thread of its own. */
+    /** Runs a task that may block, on a thread of its own. */
     void execute(Runnable task) {
         threads.newThread(task).start();
     }
@@ -118,9 +118,9 @@ final class AuthorityParts implements AutoCloseable {
     }
 
     /**
-     * Lets hosts join and people log in until the result is closed.
+     * Lets hosts join and users log in until the result is closed.
      *
-     * @param ready whether the tables are known to be no older copy
+     * @param ready whether the database is known not to be an outdated copy
      */
     AutoCloseable lead(IssuedCertificates issued, BooleanSupplier ready, AuditSink audit) {
         var alerts =

@@ -26,7 +26,10 @@ final class BackupParts {
         return config.dataDir().resolve("backups-in-progress");
     }
 
-    /** Deletes the checkpoints that an earlier process has left. The caller has the lock. */
+    /**
+     * Deletes the checkpoints left by an earlier process. The caller must hold the lock on the data
+     * directory.
+     */
     static void deleteCheckpoints(MetadataConfig config) throws IOException {
         FileTrees.delete(checkpoints(config));
     }
@@ -46,7 +49,8 @@ final class BackupParts {
                 checkpoints(config),
                 new Checkpoints(context, holds, serial::pauseUntil, threads),
                 directory -> {
-                    // No restore takes a damaged database, and its backups push out the good ones.
+                    // Verify first, because a damaged database cannot be restored, and its backups
+                    // would displace the good ones.
                     SortedFiles.verify(directory.resolve(BackupFile.STORE));
                     addFiles(directory, config, group);
                 },

@@ -15,11 +15,18 @@ import org.keelfs.rpc.RpcStatus;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Drives the {@link CallQueue} of a server. Thread-safe; never waits for the disk. */
+/**
+ * Holds incoming calls back while the server may not serve them yet because a commit is slow, and
+ * then dispatches them in order of arrival. It drives the server's {@link CallQueue}. Thread-safe;
+ * never waits for the disk.
+ */
 final class CallGate implements RpcHandler {
     private static final Logger LOG = LoggerFactory.getLogger(CallGate.class);
 
-    /** Pause between two looks at a waiting call. Calls wait only for commits of half a second. */
+    /**
+     * Interval at which a queued call is checked again. Calls are queued only when a commit takes
+     * half a second.
+     */
     private static final long POLL_INTERVAL_MS = 10;
 
     @GuardedBy("this")
@@ -31,7 +38,8 @@ final class CallGate implements RpcHandler {
     private final LongFunction<@Nullable RpcHandler> route;
 
     /**
-     * @param route the handler of a call with this time of arrival; null while the call has to wait
+     * @param route returns the handler for a call with the given arrival time, or null while the
+     *     call has to wait
      */
     CallGate(ScheduledExecutorService thread, LongFunction<@Nullable RpcHandler> route) {
         this.thread = thread;

@@ -8,10 +8,11 @@ import org.keelfs.schema.Tables;
 import org.keelfs.security.capability.CapabilityKeys;
 
 /**
- * Answers the secret that signs capabilities and marks. The secret is a row, so each copy of the
- * database can check the marks that nodes show.
+ * A transaction that returns the secret used to sign capabilities and log marks, and creates it if
+ * necessary. The secret is stored in the database, so that every copy of the database can verify
+ * the marks that nodes present.
  *
- * @param fresh the secret if there is none yet
+ * @param fresh the secret to store if there is none yet
  */
 record CapabilitySecret(ByteString fresh) implements Transaction<byte[]> {
     /** Reads the secret. A new one is durable before it is used. */

@@ -5,14 +5,14 @@ import java.util.concurrent.ConcurrentLinkedDeque;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Parts that are closed together, the last one first. Thread-safe. */
+/** A set of resources that are closed together, in reverse order of addition. Thread-safe. */
 final class Closer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Closer.class);
 
     private final Deque<AutoCloseable> open = new ConcurrentLinkedDeque<>();
     private volatile boolean closed;
 
-    /** Adds a part. A part that comes too late is closed at once. */
+    /** Adds a resource. If this object is already closed, the resource is closed immediately. */
     <T extends AutoCloseable> T add(T part) {
         open.push(part);
         if (closed) {

@@ -22,7 +22,10 @@ final class DiskProbe {
     /** Pause between two probes. */
     static final long PAUSE_MS = 1_000;
 
-    /** So many probes in a row must be slow. One may meet a busy moment. */
+    /**
+     * Number of consecutive probes that must be slow, because a single probe may hit a brief burst
+     * of load.
+     */
     private static final int PROBES = 3;
 
     private final Path file;
@@ -43,7 +46,7 @@ final class DiskProbe {
             int _ = channel.write(ByteBuffer.allocate(1));
             channel.force(false);
         } catch (IOException e) {
-            // A full or failed disk shows in other ways.
+            // A full or failed disk is detected elsewhere.
             LOG.debug("The latency of the disk is unknown", e);
         }
         recentMs.add((System.nanoTime() - beganNs) / 1_000_000);
@@ -53,7 +56,10 @@ final class DiskProbe {
         sustainedMs = Collections.min(recentMs);
     }
 
-    /** The time that a sync takes lately, or for which one hangs. */
+    /**
+     * The recent sync latency, or the time for which the current probe has been stalled if that is
+     * longer.
+     */
     int syncMs() {
         return Math.clamp(Math.max(sustainedMs, running.stalledMs()), 0, Integer.MAX_VALUE);
     }

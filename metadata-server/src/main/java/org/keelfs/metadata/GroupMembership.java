@@ -38,8 +38,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The life of a server in its group: it founds or joins the group, follows the revocations, and
- * notices its removal. Thread-safe.
+ * Manages this server's membership in a Raft group of metadata servers. It founds or joins the
+ * group, applies the certificate revocations from the log, and detects when the server has been
+ * removed. Thread-safe.
  */
 final class GroupMembership implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(GroupMembership.class);
@@ -49,10 +50,10 @@ final class GroupMembership implements AutoCloseable {
     /** A member that has had no leader for this long asks whether it is still a member. */
     private static final long LEADERLESS_NS = 2_000_000_000L;
 
-    /** A new server logs no failed call for this long. */
+    /** A new server does not log failed calls during this initial period. */
     private static final long QUIET_NS = 10_000_000_000L;
 
-    /** The parts of a server whose Raft runs. */
+    /** The components that exist once Raft has started. */
     record Started(RaftMember raft, MemberChanges changes) {}
 
     private final Closer open = new Closer();
@@ -114,7 +115,8 @@ final class GroupMembership implements AutoCloseable {
             return false;
         }
         if (RocksStore.exists(StartNote.database(config))) {
-            // As a single server it would serve old names beside the group.
+            // Started as a single server, it would serve an outdated namespace alongside the
+            // group.
             throw new IOException(
                     "%s names other metadata servers, but %s has no Raft log. To join them, move the directory away. If they are lost, run `keelfs metadata restore`"
                             .formatted(list, config.dataDir()));
@@ -122,7 +124,7 @@ final class GroupMembership implements AutoCloseable {
         return true;
     }
 
-    /** Makes a group of this single server. Its local log is closed. */
+    /** Turns this single server into a group of one. Its local log must already be closed. */
     void found() throws IOException {
         new MemberFile(
                         MemberFile.newId(config.name()),
@@ -139,7 +141,7 @@ final class GroupMembership implements AutoCloseable {
         if (file != null) {
             startRaft(file);
         }
-        // The finder also keeps the stored list of the members.
+        // The finder also keeps the stored member list up to date.
         var leader =
                 open.add(
                         new LeaderFinder(
@@ -158,7 +160,9 @@ final class GroupMembership implements AutoCloseable {
         started = new Started(raft, open.add(new MemberChanges(raft, setup)));
     }
 
-    /** Null until the leader has named the group. */
+    /**
+     * Returns the Raft components, or null until the leader has told this server the group's id.
+     */
     @Nullable Started started() {
         return started;
     }
@@ -182,7 +186,8 @@ final class GroupMembership implements AutoCloseable {
                 watch(leader, member, running.raft);
             }
         } catch (RpcException e) {
-            // The first server closes its connections when it begins the group.
+            // Early failures are expected, because the first server closes its connections when it
+            // founds the group.
             boolean late = System.nanoTime() - ledNs > QUIET_NS;
             if (late && (file == null || file.stage() == MemberFile.Stage.JOINING)) {
                 limited.say(
@@ -246,7 +251,10 @@ final class GroupMembership implements AutoCloseable {
         }
     }
 
-    /** Raft does not always tell a removed member: the leader just stops talking to it. */
+    /**
+     * Asks the leader whether this server has been removed. Raft does not always notify a removed
+     * member: the leader simply stops contacting it.
+     */
     private boolean isLeftOut(RpcCaller leader, RaftMember raft) {
         FindLeaderReply view =
                 call(leader, Rpcs.FIND_LEADER, FindLeaderRequest.getDefaultInstance());
@@ -255,7 +263,9 @@ final class GroupMembership implements AutoCloseable {
                 && !view.getMembersList().contains(setup.self());
     }
 
-    /** The revocations of the log hold on followers too, and at the Raft port. */
+    /**
+     * Enforces the revocations from the log, which apply on followers too, and at the Raft port.
+     */
     private void refuse(List<RevocationRow> rows) {
         Map<String, Long> all = new HashMap<>(revoked);
         rows.forEach(row -> all.merge(row.name(), row.untilMs(), Math::max));

@@ -34,8 +34,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs the log of a metadata server, and a {@link ServerTerm} while the server leads. A single
- * server has a {@link LocalLog} and one term. It changes to Raft when a second server asks to join.
+ * Runs the log of a metadata server, and runs a {@link ServerTerm} while the server is the leader.
+ * Incoming calls are routed to the current term, or rejected if there is none. A single server has
+ * a {@link LocalLog} and one term, and switches to Raft when a second server asks to join.
  * Thread-safe. One thread begins and ends the terms.
  */
 final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
@@ -91,7 +92,7 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
         }
     }
 
-    /** The port is open. */
+    /** Starts the disk probe and the supervision of terms, once the server's port is open. */
     void onListening(RpcServer server) {
         listener = server;
         var _ =
@@ -113,7 +114,7 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
         }
     }
 
-    /** Runs a task behind those that the services have to do. */
+    /** Runs a task after the tasks that are already queued for the services. */
     void whenIdle(Runnable task) {
         later(
                 () -> {
@@ -209,7 +210,10 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
         }
     }
 
-    /** Callers lose their connections, so that they reclaim what they hold at the next leader. */
+    /**
+     * Ends the current term and disconnects all callers, so that they reclaim what they hold from
+     * the next leader.
+     */
     private void end() {
         OpenTerm now = serving;
         serving = null;
@@ -246,7 +250,8 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
         } else if (membership == null) {
             view.addMembers(self()).setLeader(config.name());
         }
-        // Read last: a term that has ended meanwhile must not appear under a new group's id.
+        // Read this last, so that a term that has just ended does not appear under a new group's
+        // id.
         OpenTerm now = leading();
         if (now != null && view.getMembersCount() > 0) {
             view.setIncarnation(now.term.incarnation());
@@ -275,7 +280,7 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
 
     @Override
     public long callDelayNs() {
-        // A silent leader refuses the renewals, so they do not wait in the gate.
+        // A leader that is stepping down rejects renewals, so they do not wait in the gate.
         return Math.max(
                 gate.delayNs(),
                 serving instanceof OpenTerm now && now.log instanceof RatisLog replicated
@@ -283,7 +288,7 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
                         : 0);
     }
 
-    /** The term that takes calls, or null. */
+    /** The term that accepts calls, or null. */
     private @Nullable OpenTerm leading() {
         OpenTerm now = serving;
         GroupMembership.Started started = started();
@@ -297,7 +302,10 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
         gate.onRequest(rpc);
     }
 
-    /** FIND_LEADER waits too. Its caller asks the other servers meanwhile: one of them may lead. */
+    /**
+     * Returns the handler for a call, or null if the call has to wait. FIND_LEADER waits too, and
+     * its caller asks the other servers in the meantime, because one of them may be the leader.
+     */
     private @Nullable RpcHandler route(long arrivedNs) {
         OpenTerm now = leading();
         return now == null || now.mayServe(arrivedNs) ? rpc -> serve(rpc, now) : null;
@@ -330,7 +338,10 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
         }
     }
 
-    /** Changes from the local log to a group of one. The new server then asks again. */
+    /**
+     * Switches from the local log to a Raft group of one. The joining server then repeats its
+     * request.
+     */
     private void found(RpcRequest rpc) {
         if (membership != null || thread.isShutdown()) {
             rpc.reply(AddMemberReply.getDefaultInstance());
@@ -357,7 +368,7 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
         }
     }
 
-    /** A leader first hands the leadership over. */
+    /** Shuts down. A leader first transfers its leadership. */
     @Override
     public void close() {
         thread.close();

@@ -19,7 +19,7 @@ public final class MetadataServer implements Daemon {
     /** Exit code after a fatal failure (EX_SOFTWARE of sysexits.h). */
     private static final int EXIT_FATAL = 70;
 
-    /** The most heap that a session takes, without its leases and locks. */
+    /** Maximum heap used by one session, excluding its leases and locks. */
     private static final long SESSION_BYTES = 30_000;
 
     @Override

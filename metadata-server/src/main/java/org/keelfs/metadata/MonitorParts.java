@@ -23,8 +23,9 @@ import org.keelfs.wire.proto.MetadataProto.DiagnoseReply;
 import org.keelfs.wire.proto.MetadataProto.DiagnoseRequest;
 
 /**
- * The parts of a leader that watch the cluster. This handler takes the calls of the server, answers
- * DASHBOARD, and passes the others on. Thread-safe.
+ * The cluster monitoring that runs only on the leader. This handler is placed in front of the
+ * services: it serves DASHBOARD calls and DIAGNOSE calls for the server itself, and forwards all
+ * others. Thread-safe.
  */
 final class MonitorParts implements RpcHandler, AutoCloseable {
     private final Closer open = new Closer();
@@ -36,10 +37,10 @@ final class MonitorParts implements RpcHandler, AutoCloseable {
     private final Dashboard dashboard;
 
     /**
-     * Starts to watch.
+     * Starts monitoring.
      *
-     * @param service takes all other calls
-     * @param meters gets the metrics of the cluster
+     * @param service handles all other calls
+     * @param meters receives the metrics of the cluster
      * @param metrics all metrics as text
      */
     MonitorParts(

@@ -23,9 +23,14 @@ import org.keelfs.rpc.RpcTransport;
 import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
 
-/** A running metadata server with all its parts. {@link #close} ends it in order. Thread-safe. */
+/**
+ * A running metadata server with all its parts. {@link #close} shuts it down in an orderly way.
+ * Thread-safe.
+ */
 public final class RunningServer implements AutoCloseable {
-    /** Far below the limit in the unit of systemd, 120 s. */
+    /**
+     * Interval between watchdog notifications, far below the limit of 120 s in the systemd unit.
+     */
     private static final long WATCHDOG_MS = 10_000;
 
     private final Closer open = new Closer();
@@ -37,14 +42,15 @@ public final class RunningServer implements AutoCloseable {
     /**
      * Starts everything.
      *
-     * @param onFatal called for a failure that the server cannot survive: the process has to end
-     * @throws IOException with a message of one line
+     * @param onFatal called for a failure that the server cannot survive, after which the process
+     *     must exit
+     * @throws IOException with a one-line message
      */
     public RunningServer(MetadataConfig config, Consumer<Throwable> onFatal) throws IOException {
         this.config = config;
         try {
             TlsIdentity identity = readIdentity();
-            var _ = GroupMembership.isWanted(config); // Refuses before anything is written.
+            var _ = GroupMembership.isWanted(config); // Throws before anything is written.
             Files.createDirectories(config.dataDir());
             lock(config.dataDir());
             BackupParts.deleteCheckpoints(config);
@@ -94,7 +100,7 @@ public final class RunningServer implements AutoCloseable {
         leadership.renew(identity);
     }
 
-    /** Runs the action when the group has removed this server. The process then has to end. */
+    /** Runs the action when the group has removed this server. The process must then exit. */
     public void onRemoved(Runnable action) {
         var _ = leadership.removed().thenRun(action);
     }
@@ -103,7 +109,10 @@ public final class RunningServer implements AutoCloseable {
         return TlsFiles.load(config.ca(), config.cert(), config.key(), Role.METADATA);
     }
 
-    /** Systemd restarts a server whose executor stands still. */
+    /**
+     * Notifies the systemd watchdog through the services' executor, so that systemd restarts a
+     * server whose executor is stuck.
+     */
     private void startWatchdog() {
         ScheduledExecutorService timer =
                 Executors.newSingleThreadScheduledExecutor(

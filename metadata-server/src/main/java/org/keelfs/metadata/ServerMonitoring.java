@@ -27,8 +27,8 @@ import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
 
 /**
- * The monitoring that every metadata server has, also a follower: the ports of the dashboard and of
- * the metrics, the sender of alerts, and the alert about a missing leader. The leader adds {@link
+ * The monitoring that runs on every metadata server, including followers: the dashboard and metrics
+ * ports, the alert sender, and the alert for a missing leader. The leader adds {@link
  * MonitorParts}. Thread-safe.
  */
 final class ServerMonitoring implements AutoCloseable {
@@ -95,7 +95,10 @@ final class ServerMonitoring implements AutoCloseable {
         }
     }
 
-    /** An alert that is on its way outlives the term that has sent it. */
+    /**
+     * Returns the alert sender. It belongs to the process, so that an alert in transit outlives the
+     * term that sent it.
+     */
     AlertSender sender() {
         return sender;
     }

@@ -7,10 +7,11 @@ import org.keelfs.rpc.RpcTransport;
 import org.keelfs.security.tls.TlsIdentity;
 
 /**
- * The parts of a metadata server's process that outlive its terms.
+ * The parts of a metadata server's process that outlive its terms as leader.
  *
- * @param identity reads the server's present certificate
- * @param onFatal called for a failure that the server cannot survive: the process has to end
+ * @param identity reads the server's current certificate
+ * @param onFatal called for a failure that the server cannot survive, after which the process must
+ *     exit
  */
 record ServerParts(
         MetadataConfig config,

@@ -47,12 +47,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs the {@link TermServices} on threads while this server leads. A term begins like a start of
- * the server: from the tables alone. Its end throws everything away, and answers nothing any more.
- * A single server has one term. Thread-safe.
+ * One period during which this server is the leader. It creates the {@link TermServices} and the
+ * threads that run them. Like a server restart, a term builds its state from the database alone;
+ * when it ends, it discards that state and sends no more replies. A single server has one term.
+ * Thread-safe.
  */
 final class ServerTerm implements RpcHandler, AutoCloseable {
-    /** Each has up to 8 MiB in flight. The server has 128 MiB of direct memory. */
+    /**
+     * Maximum number of concurrent seals that transfer data. Each has up to 8 MiB in flight, and
+     * the server has 128 MiB of direct memory.
+     */
     private static final int SEALS_WITH_BYTES_MAX = 4;
 
     private static final Logger LOG = LoggerFactory.getLogger(ServerTerm.class);
@@ -66,10 +70,16 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
     /** Heap for the lease of one mount on one inode. */
     private static final int LEASE_BYTES = 300;
 
-    /** The executor of a term that has ended runs no task. */
+    /**
+     * Timeout for collecting metrics, needed because the executor of a term that has ended runs no
+     * tasks.
+     */
     private static final long SCRAPE_SECONDS = 10;
 
-    /** A check ends at its next step. It must not read a log that is being closed. */
+    /**
+     * How long to wait for a running fsck, which stops at its next step. It must not read a log
+     * that is being closed.
+     */
     private static final long FSCK_END_SECONDS = 2;
 
     private final Closer open = new Closer();
@@ -91,7 +101,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
     private long incarnation;
     private volatile boolean ended;
 
-    /** The port opens only after the services have started. */
+    /** Whether any call has arrived yet. The port opens only after the services have started. */
     private volatile boolean reached;
 
     /**
@@ -116,7 +126,8 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
             this.audit = opened(new AuditLog(log, Clock.SYSTEM, auditBytes, parts.disk()::isFull));
             this.audited = new AuditedCalls(audit, this::execute, sessions);
             RpcHandler service = audited.around(wire(log, keys, parts.disk()));
-            // Ticks and the ends of commits would change the state that the wiring still reads.
+            // Resume only now, because ticks and commit callbacks would change the state that the
+            // wiring above reads.
             serial.resume();
             Supplier<String> metrics = () -> scrape(this::execute, meters);
             var monitored = opened(new MonitorParts(parts, log, service, meters, metrics));
@@ -171,7 +182,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         }
     }
 
-    /** The log has lost the leadership. No task runs from now on. Never blocks. */
+    /** Stops running tasks, because the log has lost leadership. Never blocks. */
     void halt() {
         ended = true;
     }
@@ -184,7 +195,10 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         return opened(transport.connectToNode(node.name(), node.host(), node.port(), 1));
     }
 
-    /** Its connections are its own: bytes must not delay the probes of nodes. */
+    /**
+     * Creates the chunk sealer. It has its own connections, so that data transfers do not delay the
+     * probes of nodes.
+     */
     private ChunkSealer sealer() {
         var replicas =
                 opened(
@@ -234,7 +248,8 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
                                 config.backupHolds(),
                                 config.backupAlertAfterMs(),
                                 config.backupReleaseAfterMs()));
-        // A long scan would keep the carrier of a virtual thread from seals and logins.
+        // Platform threads, because a long scan on a virtual thread would occupy a carrier thread
+        // that seals and logins need.
         ExecutorService readers =
                 Executors.newCachedThreadPool(
                         Thread.ofPlatform().daemon().name("keelfs-reader-", 0).factory());
@@ -267,7 +282,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         return services.handler();
     }
 
-    /** Records a call that another part of the server answers. */
+    /** Records in the audit log a call that another part of the server handles. */
     void audit(RpcRequest rpc, RpcHandler handler) {
         audited.around(handler).onRequest(rpc);
     }
@@ -287,7 +302,9 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         return thread;
     }
 
-    /** Ticks end before the log is closed, because they read it. */
+    /**
+     * Starts the periodic ticks. They are stopped before the log is closed, because they read it.
+     */
     private void startTicks(TermServices services) {
         List<Runnable> ticks = services.ticks();
         Runnable all =
@@ -323,7 +340,10 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         return Math.min(LEASES_MAX, smallestHeap() / LEASES_HEAP_SHARE / LEASE_BYTES);
     }
 
-    /** Each successor must have room for what the mounts reclaim. */
+    /**
+     * The smallest heap in the group. Limits are derived from it, because any future leader must
+     * have capacity for what the mounts reclaim.
+     */
     private long smallestHeap() {
         return group.status().stream()
                 .mapToLong(member -> (long) member.getHeapMib() << 20)
@@ -331,7 +351,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
                 .reduce(HeapLimit.bytes(), Math::min);
     }
 
-    /** The numbers belong to the executor, so they are read there. */
+    /** Collects the metrics on the executor, because their values are confined to it. */
     private static String scrape(Executor executor, Meters meters) {
         var text = new CompletableFuture<String>();
         executor.execute(() -> text.complete(meters.scrape()));
@@ -349,7 +369,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         }
     }
 
-    /** Fails the unanswered calls, and frees everything. */
+    /** Fails the outstanding calls, and frees everything. */
     @Override
     public void close() {
         halt();

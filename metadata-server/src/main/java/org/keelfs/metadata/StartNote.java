@@ -15,7 +15,11 @@ import org.keelfs.schema.RevocationRow;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A file outside of the server's directory, which says that this server has had a database. */
+/**
+ * A marker file outside the server's data directory, which records that this server has had a
+ * database. It prevents the server from creating a new, empty database when the disk with the real
+ * one is not mounted. The file also holds a copy of the certificate revocations.
+ */
 final class StartNote {
     private static final Logger LOG = LoggerFactory.getLogger(StartNote.class);
 
@@ -32,7 +36,10 @@ final class StartNote {
         return config.cert().resolveSibling(config.name() + ".started");
     }
 
-    /** Refuses to begin a second database. Changes nothing. */
+    /**
+     * Throws if the server has had a database that is now missing, so that it does not create a
+     * second one. Changes nothing.
+     */
     static void requireMounted(MetadataConfig config) throws IOException {
         if (Files.exists(note(config)) && !RocksStore.exists(database(config))) {
             throw new IOException(
@@ -43,15 +50,16 @@ final class StartNote {
     }
 
     /**
-     * Refuses revoked certificates. From now on the server also refuses to start without its
-     * database. The note also has the revocations: a restored database lacks the latest ones until
-     * a node is heard.
+     * Makes the transport reject revoked certificates, and writes the marker file, so that from now
+     * on the server refuses to start without its database. The revocations are stored in the file
+     * because a restored database lacks the latest ones until a node has contacted the server.
      *
      * @param revoked for each name the {@link RevocationRow#untilMs}
      */
     static synchronized void refuse(
             MetadataConfig config, RpcTransport transport, Map<String, Long> revoked) {
-        // A term and the follower's side of the same server both call, and either may be behind.
+        // Merge, because both the leader's term and the follower code of this server call this,
+        // and either may be out of date.
         Map<String, Long> all = new TreeMap<>(revoked);
         try {
             revocations(config).forEach(row -> all.merge(row.name(), row.untilMs(), Math::max));
@@ -75,7 +83,7 @@ final class StartNote {
         }
     }
 
-    /** The revocations of the note. */
+    /** The revocations stored in the marker file. */
     static List<RevocationRow> revocations(MetadataConfig config) throws IOException {
         if (!Files.exists(note(config))) {
             return List.of();

@@ -13,8 +13,9 @@ import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 
 /**
- * The unanswered calls of one term. Its end fails them all: a call takes a share of its caller's
- * budget until it is answered. Later answers are dropped. Thread-safe.
+ * Tracks the outstanding calls of one term, and fails them all when the term ends. This is
+ * necessary because a call occupies part of its caller's budget until it gets a reply. Later
+ * replies are dropped. Thread-safe.
  */
 final class TermCalls implements RpcHandler, AutoCloseable {
     private final Set<OpenCall> open = ConcurrentHashMap.newKeySet();
@@ -36,7 +37,7 @@ final class TermCalls implements RpcHandler, AutoCloseable {
         try {
             service.onRequest(call);
         } catch (RuntimeException e) {
-            // The transport answers the call.
+            // The transport sends the error reply.
             if (open.remove(call)) {
                 throw e;
             }

@@ -91,8 +91,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Wires the services of one term. It has no thread, file or socket of its own. Confined to the
- * executor of its context.
+ * Creates the services of one term as leader, connects them to each other, and collects their RPC
+ * routes and periodic tasks. It has no thread, file or socket of its own; its owner supplies these.
+ * Confined to the executor of its context.
  */
 final class TermServices {
     private static final Logger LOG = LoggerFactory.getLogger(TermServices.class);
@@ -103,8 +104,8 @@ final class TermServices {
     public static final long TICK_MS = 100;
 
     /**
-     * Shift of the start number in lease generations: 2^36 generations until those of the next
-     * start.
+     * Left shift of the start number in lease generations, which leaves 2^36 generations before
+     * those of the next start.
      */
     private static final int GENERATION_SHIFT = 16;
 
@@ -124,7 +125,7 @@ final class TermServices {
             BackupHolds.Policy backups) {}
 
     /**
-     * The surroundings of a term.
+     * The external resources that the services of a term use.
      *
      * @param connect opens a connection to a storage node
      * @param readers runs long reads of the tables for callers
@@ -142,9 +143,9 @@ final class TermServices {
      * The keys and certificates of a term.
      *
      * @param subject this server, as capabilities name it
-     * @param authority the fingerprint of the authority's certificate
-     * @param signing runs tasks that use the authority's key
-     * @param refuse ends the connections of revoked certificates
+     * @param authority the fingerprint of the CA certificate
+     * @param signing runs tasks that use the CA key
+     * @param refuse closes the connections of revoked certificates
      */
     public record Credentials(
             CapabilityKeys keys,
@@ -173,7 +174,7 @@ final class TermServices {
     private final BackupHolds holds;
     private final RpcHandler handler;
 
-    /** Starts from the tables alone. Waits for some commits. */
+    /** Builds the services from the database alone. Waits for some commits. */
     public TermServices(
             ServiceContext context,
             Settings settings,
@@ -351,7 +352,7 @@ final class TermServices {
         add(fsck::addTo, fsck::tick);
     }
 
-    /** Tries once before the first call, and again at each tick. */
+    /** Tries to raise the metadata format once before the first call, and again at each tick. */
     private void addFormatSwitch(MetadataGroup group) {
         Runnable attempt = () -> RaiseFormatTransaction.submitIfDue(log, group);
         context.executor().execute(attempt);
@@ -428,12 +429,12 @@ final class TermServices {
         meters.counter(Metric.METADATA_COMMANDS, submits::commandCount);
     }
 
-    /** Whether the tables are known to be no older copy. */
+    /** Whether the database is known not to be an outdated copy. */
     boolean hasHeardMostNodes() {
         return marks.hasHeardMost();
     }
 
-    /** Takes all calls, on any thread. */
+    /** The handler for all calls. It may be invoked on any thread. */
     public RpcHandler handler() {
         return handler;
     }
@@ -453,7 +454,7 @@ final class TermServices {
         return table;
     }
 
-    /** The holds of backups. */
+    /** The holds by which backups keep their chunks. */
     public BackupHolds holds() {
         return holds;
     }

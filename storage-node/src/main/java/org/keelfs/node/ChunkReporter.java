@@ -19,33 +19,36 @@ import org.keelfs.wire.proto.MetadataProto.ChunkReportRequest;
 import org.keelfs.wire.proto.MetadataProto.DropChunk;
 
 /**
- * Reports all chunks of this node now and then, one part after each heartbeat. Reports only find
- * forgotten chunks: orders to drop chunks come with heartbeats. Confined to the thread of {@link
- * MetadataLink}.
+ * Periodically reports all chunks of this node to the metadata server, one part after each
+ * heartbeat. The reports serve only to find orphaned chunks; ordinary instructions to drop chunks
+ * arrive in heartbeat replies. Confined to the thread of {@link MetadataLink}.
  */
 final class ChunkReporter {
     private static final long PAUSE_NS_MIN = TimeUnit.MINUTES.toNanos(10);
 
     /**
-     * The server reads a row for each chunk: ten a second for each node. A full disk of 16 TB
-     * reports every seven hours.
+     * Pause between reports, per chunk. The server reads a row for each chunk, so this averages ten
+     * rows a second per node. A full 16 TB disk reports every seven hours.
      */
     private static final long PAUSE_NS_PER_CHUNK = 100_000_000;
 
     private static final int PART_CHUNKS = 4_096;
 
-    /** Each may cost a read of the index, for which the next heartbeat waits. */
+    /**
+     * Recently copied chunks per part. Each may cost an index read, which delays the next
+     * heartbeat.
+     */
     private static final int PART_COPIES = 64;
 
-    /** A server may have to read each row from a hard disk. */
+    /** The timeout is long because the server may have to read each row from a hard disk. */
     private static final long TIMEOUT_MS = 600_000;
 
-    /** A later answer is taken after another heartbeat. */
+    /** How long to wait for the reply. A later reply is picked up after the next heartbeat. */
     private static final long WAIT_MS = 200;
 
     /**
-     * After such a silence the server may have given this node up, and its successor would not
-     * know.
+     * A gap this long triggers a new report, because the server may have given up on this node in
+     * that time, and a successor of the server would not know.
      */
     private static final long SILENCE_NS = TimeUnit.MINUTES.toNanos(2);
 
@@ -54,7 +57,10 @@ final class ChunkReporter {
     private final RecentCopies copies;
     private final LongSupplier nanoTime;
 
-    /** This time stays in the past until the last part is answered. */
+    /**
+     * When the next full report is due. It stays in the past until the last part has been replied
+     * to.
+     */
     private long dueNs;
 
     /** The first chunk of the next part. */
@@ -91,7 +97,7 @@ final class ChunkReporter {
         dueNs = nanoTime.getAsLong();
     }
 
-    /** Sends the next part if one is due. Returns the orders that have come. */
+    /** Sends the next part if one is due, and returns the drop instructions that have arrived. */
     List<DropChunk> step(int node) throws InterruptedException {
         long nowNs = nanoTime.getAsLong();
         if (nowNs - steppedNs > SILENCE_NS && nowNs - dueNs < 0) {
@@ -150,7 +156,7 @@ final class ChunkReporter {
         }
         long pauseNs = Math.max(PAUSE_NS_MIN, reported * PAUSE_NS_PER_CHUNK);
         begin();
-        // Nodes that have started together drift apart.
+        // Add jitter, so that nodes that started together drift apart.
         dueNs += pauseNs + ThreadLocalRandom.current().nextLong(pauseNs / 4);
     }
 }

@@ -22,8 +22,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Talks with the metadata server: registration, heartbeats and chunk reports. The answers bring
- * keys, the server's time and orders to drop chunks. One blocking thread of its own.
+ * Keeps a storage node in contact with the metadata server by sending its registration, heartbeats
+ * and chunk reports. The replies carry capability keys, the server's time and instructions to drop
+ * chunks. It runs on a dedicated blocking thread.
  */
 final class MetadataLink implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(MetadataLink.class);
@@ -31,29 +32,36 @@ final class MetadataLink implements AutoCloseable {
     /** Metadata servers that start together with this node have a leader within this time. */
     private static final long ELECTION_NS = 60_000_000_000L;
 
-    /** Time for several commits of a server with a slow disk. */
+    /** Long enough for several commits on a server with a slow disk. */
     private static final long CALL_TIMEOUT_MS = 10_000;
 
-    /** Used until the answer to the first registration gives the server's interval. */
+    /** Heartbeat interval until the reply to the first registration gives the server's interval. */
     private static final long FIRST_HEARTBEAT_MS = 500;
 
-    /** Used while chunks are dropped: the server orders some thousands at a time. */
+    /**
+     * Heartbeat interval while chunks are being dropped, because each reply lists only a few
+     * thousand.
+     */
     private static final long DROPPING_HEARTBEAT_MS = 100;
 
     /**
-     * Fewer orders in an answer are no reason to hurry: programs remove some files all the time.
+     * Fewer drop instructions in a reply do not speed up the heartbeats, because applications
+     * remove some files all the time.
      */
     private static final int MANY_DROPS = 32;
 
-    /** Used by a full node: the server places no chunk there before it hears of free space. */
+    /**
+     * Heartbeat interval of a full node, because the server places no chunk on it until it learns
+     * of free space.
+     */
     private static final long FULL_HEARTBEAT_MS = 500;
 
     /** A node with less free space is full. This is one chunk of the largest size. */
     private static final long FULL_BYTES = 64 << 20;
 
     /**
-     * Time for retries when the store seems to run elsewhere. After a power failure the server
-     * takes the old process for alive for three heartbeats.
+     * How long to retry when the store appears to be running elsewhere. After a power failure, the
+     * server considers the old process alive for three heartbeats.
      */
     private static final long BUSY_NS = TimeUnit.SECONDS.toNanos(30);
 
@@ -78,10 +86,10 @@ final class MetadataLink implements AutoCloseable {
     private final long startedAtNs = System.nanoTime();
     private boolean silent;
 
-    /** Of the last answer with revocations. */
+    /** The revocation time from the last reply that contained revocations. */
     private long revokedMs;
 
-    /** The last answer ordered many chunks to be dropped, so there may be more. */
+    /** Whether the last reply listed many chunks to drop, so that there may be more. */
     private boolean dropping;
 
     MetadataLink(
@@ -147,13 +155,17 @@ final class MetadataLink implements AutoCloseable {
                 silent = true;
             }
         } catch (StoreFailedException _) {
-            // The store has logged the cause, and the node ends. The server is not at fault.
+            // The store has logged the cause, and the node is shutting down. The server is not at
+            // fault.
         } catch (IOException | RuntimeException e) {
             LOG.error("the calls to metadata server {} failed", server.address(), e);
         }
     }
 
-    /** Whether a failed registration needs a warning. The transport tells of an absent server. */
+    /**
+     * Returns whether a failed registration deserves a warning. An unreachable server does not,
+     * because the transport already logs that.
+     */
     static boolean isFault(RpcStatus status, long runningNs) {
         return status == RpcStatus.REFUSED
                 || (status != RpcStatus.UNREACHABLE && runningNs >= ELECTION_NS);
@@ -167,7 +179,7 @@ final class MetadataLink implements AutoCloseable {
             return;
         }
         kept.onMark(reply.getMark());
-        revokedMs = 0; // Another database may count otherwise.
+        revokedMs = 0; // A different database may use different times.
         reports.store()
                 .registered(
                         reply.getNode(),
@@ -187,7 +199,10 @@ final class MetadataLink implements AutoCloseable {
         }
     }
 
-    /** Only a store that seems to be in use elsewhere may become free soon. */
+    /**
+     * Handles a refused registration. It is retried only if the store appears to be in use
+     * elsewhere, because only that may clear up soon.
+     */
     private void onRefused(String reason, boolean busy) {
         if (busy && System.nanoTime() - startedAtNs < BUSY_NS) {
             if (!silent) {

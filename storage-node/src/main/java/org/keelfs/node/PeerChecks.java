@@ -10,13 +10,15 @@ import org.keelfs.wire.proto.MetadataProto.NodeKey;
 import org.keelfs.wire.proto.MetadataProto.Revocation;
 
 /**
- * The checks that a node applies to its peers. The metadata server supplies their data.
+ * The checks that a storage node applies to its peers. The metadata server supplies the data for
+ * them.
  *
- * @param refuse gets all revoked certificates: by name, those issued up to this time
+ * @param refuse receives all revocations, as a map from a name to the issue time up to which its
+ *     certificates are revoked
  */
 record PeerChecks(
         CapabilityVerifier verifier, ServerClock clock, Consumer<Map<String, Long>> refuse) {
-    /** Takes the time and the keys by which capabilities are verified. */
+    /** Updates the server time and the keys with which capabilities are verified. */
     void learn(long serverTimeMs, List<NodeKey> keys) {
         clock.onServerTime(serverTimeMs);
         if (!keys.isEmpty()) {

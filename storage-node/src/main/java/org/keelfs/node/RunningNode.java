@@ -69,24 +69,33 @@ import org.keelfs.wire.proto.MetadataProto.LatenciesValue;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A running storage node with all its parts. */
+/**
+ * A running storage node. It creates the store, the services and the network transport, dispatches
+ * incoming calls to the services, and closes everything in reverse order.
+ */
 public final class RunningNode implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(RunningNode.class);
 
-    /** Large chunks that come to this node at a time, and orders that wait. */
+    /**
+     * How many large chunks are copied to this node concurrently. The next constant limits the
+     * queued copy requests.
+     */
     private static final int MOVERS = 4;
 
     private static final int WAITING_MOVES_MAX = 256;
 
-    /** Calls of fsck that wait. A check sends one for each fragment of a pack at most. */
+    /**
+     * Maximum number of queued fsck calls. A check sends at most one for each fragment of an
+     * erasure-coded chunk (pack).
+     */
     private static final int WAITING_INSPECTIONS_MAX = 32;
 
-    /** More than fit into the memory for parked runs. */
+    /** Queue limit for pushes, which is more than fit into the memory for parked runs. */
     private static final int WAITING_PUSHES_MAX = 256;
 
     private static final long STOP_TIMEOUT_MS = 10_000;
 
-    /** Progress of the scrubber, in the store's directory. */
+    /** Name of the file in the store's directory that records the scrubber's progress. */
     private static final String SCRUB_FILE = "scrub";
 
     /** Parts to close, the last opened first. */

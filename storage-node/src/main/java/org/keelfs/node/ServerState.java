@@ -21,9 +21,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The state that a node keeps for the metadata server: the last mark of its log, and the
- * revocations. The node shows both when it registers, so a server learns that it was restored from
- * an older copy. Confined to the thread of {@link MetadataLink}.
+ * The state that a storage node persists on behalf of the metadata server: the last signed position
+ * (mark) of the server's log, and the certificate revocations. The node presents both when it
+ * registers, so that a server can detect that it was restored from an older copy. Confined to the
+ * thread of {@link MetadataLink}.
  */
 final class ServerState {
     private static final Logger LOG = LoggerFactory.getLogger(ServerState.class);
@@ -62,12 +63,12 @@ final class ServerState {
         return revocations.getRevocationsList();
     }
 
-    /** The holds of backups in the durable mark. */
+    /** Returns the backup holds in the durably stored mark. */
     HoldList storedHolds() {
         return mark.getHolds();
     }
 
-    /** Adds both to a registration. */
+    /** Adds the mark and the revocations to a registration. */
     RegisterNodeRequest.Builder show(RegisterNodeRequest.Builder request) {
         if (!mark.getMac().isEmpty()) {
             request.setMark(mark);
@@ -88,7 +89,10 @@ final class ServerState {
         return write(revocationsFile, revocations);
     }
 
-    /** A hung disk does not end the heartbeats, which have to report it. */
+    /**
+     * Writes on a separate thread with a timeout, so that a hung disk does not stop the heartbeats,
+     * which have to report it.
+     */
     private boolean write(Path file, MessageLite content) {
         if (!writing.isDone()) {
             return false;
@@ -102,7 +106,10 @@ final class ServerState {
                 .join();
     }
 
-    /** A failure does not end the heartbeat: a full disk needs its orders to drop chunks. */
+    /**
+     * Writes the file. A failure is only logged and does not abort the heartbeat, because a node
+     * with a full disk needs the instructions to drop chunks.
+     */
     private boolean writeNow(Path file, MessageLite content) {
         try (var _ = disk.begin()) {
             replace(file, content.toByteArray());
@@ -114,8 +121,9 @@ final class ServerState {
     }
 
     /**
-     * Backups free their space only after a new mark. So a full disk takes it in the place of the
-     * old one. A torn mark counts as none.
+     * Replaces the file atomically. If that fails for the mark, the old mark is overwritten in
+     * place, because backups free their space only after a new mark is stored, so this must work on
+     * a full disk. A torn mark is treated as missing.
      */
     private void replace(Path file, byte[] bytes) throws IOException {
         try {

@@ -106,13 +106,16 @@ public record StorageNodeConfig(
                         value = "14d",
                         max = 3_650)
                 int scrubDays) {
-    /** All addresses of a host. A client elsewhere would connect to itself. */
+    /**
+     * Wildcard addresses, which cannot be advertised because a remote client would connect to
+     * itself.
+     */
     private static final Set<String> WILDCARDS = Set.of("0.0.0.0", "::");
 
-    /** One read that waits for the disk does not stop all others. */
+    /** At least two, so that one read that waits for the disk does not block all others. */
     private static final int READ_THREADS_MIN = 2;
 
-    /** So many reads of 1 MiB keep an NVMe disk busy. */
+    /** This many concurrent reads of 1 MiB keep an NVMe disk busy. */
     private static final int READ_THREADS_MAX = 16;
 
     private static final Path HOST_NAME = Path.of("/proc/sys/kernel/hostname");
@@ -130,7 +133,10 @@ public record StorageNodeConfig(
         return advertisedHost.isEmpty() ? host : advertisedHost;
     }
 
-    /** The host for placement. Without a name of the host, the node is a host of its own. */
+    /**
+     * Returns the host name that placement uses as the failure domain. If it is empty, the node
+     * counts as a host of its own.
+     */
     String failsWith() {
         if (!hostname.isEmpty()) {
             return hostname;
@@ -156,7 +162,7 @@ public record StorageNodeConfig(
         }
     }
 
-    /** The threads that read on a host with this many cores. */
+    /** Returns the number of read threads for a host with this many cores. */
     int readThreadsFor(int cores) {
         return readThreads > 0
                 ? readThreads

@@ -15,11 +15,11 @@ import org.keelfs.wire.proto.MetadataProto.HeartbeatRequest;
 import org.keelfs.wire.proto.MetadataProto.RegisterNodeRequest;
 
 /**
- * Describes the store to the metadata server.
+ * Builds the registration and heartbeat messages that describe the store to the metadata server.
  *
- * @param port at which the node listens
+ * @param port the port on which the node listens
  * @param fileSystemId see {@link StorageNodeConfig#fileSystemId}
- * @param disk adds to a heartbeat what the server should know of the disk
+ * @param disk adds the state of the disk to a heartbeat
  */
 record StoreReports(
         StorageNodeConfig config,

@@ -1,4 +1,8 @@
-/** Composition root of a storage node, with heartbeats and chunk reports. */
+/**
+ * Assembles and runs a storage node. {@link StorageNode} is the process, {@link RunningNode}
+ * creates its components and dispatches calls to them, and {@code MetadataLink} sends the
+ * registration, heartbeats and chunk reports to the metadata server.
+ */
 @NullMarked
 package org.keelfs.node;
 

@@ -15,19 +15,21 @@ import org.keelfs.model.NodeId;
 import org.keelfs.wire.proto.MetadataProto.NodeKey;
 
 /**
- * Keys of capabilities (DESIGN, "Metadata server"). Immutable, for any thread.
+ * Derives the per-node keys that sign capabilities from the cluster's secret K (DESIGN, "Metadata
+ * server"). Immutable and thread-safe.
  *
- * <p>K_node = HMAC-SHA256(K, "keelfs capability" | node | key id), integers big endian, 4 bytes.
- * The key id is the number of a period of server time, so keys rotate without any state. A node
- * gets the keys of three periods in a row and so always knows the key of a valid capability.
+ * <p>K_node = HMAC-SHA256(K, "keelfs capability" | node | key id), with integers as 4 bytes, big
+ * endian. The key id is the number of a period of server time, so keys rotate without any stored
+ * state. A node gets the keys of three consecutive periods, and therefore always knows the key of a
+ * valid capability.
  */
 public final class CapabilityKeys {
     /** Bytes of K and of each K_node: the output of SHA-256. */
     public static final int KEY_BYTES = 32;
 
     /**
-     * One day. A stolen node key is worth little after it, and nodes get new keys with every
-     * heartbeat.
+     * The key rotation period, one day. A stolen node key is of little use after that, and nodes
+     * get new keys with every heartbeat.
      */
     public static final long PERIOD_MS = 24L * 3600 * 1000;
 
@@ -38,8 +40,8 @@ public final class CapabilityKeys {
     private final byte[] master;
 
     /**
-     * @param master secret K of the cluster, {@link #KEY_BYTES} random bytes, or what {@link
-     *     #renewed} has made of it
+     * @param master the cluster's secret K: {@link #KEY_BYTES} random bytes, or a result of {@link
+     *     #renewed}
      */
     public CapabilityKeys(byte[] master) {
         if (master.length != KEY_BYTES && master.length != 2 * KEY_BYTES) {
@@ -50,8 +52,9 @@ public final class CapabilityKeys {
     }
 
     /**
-     * The secret for a restored server. Its node keys are new, so nodes refuse the capabilities of
-     * the former servers. {@link #authenticate} stays the same, so the marks of nodes stay valid.
+     * Returns the secret for a restored server. Its node keys are new, so that nodes refuse
+     * capabilities from the former servers. {@link #authenticate} is unaffected, so the signed log
+     * positions (marks) that nodes keep stay valid.
      */
     public static byte[] renewed(byte[] master, SecureRandom random) {
         var next = new byte[2 * KEY_BYTES];
@@ -73,9 +76,9 @@ public final class CapabilityKeys {
     }
 
     /**
-     * HMAC-SHA256 of a message that only the metadata server checks again.
+     * Returns the HMAC-SHA256 of a message that only the metadata server will verify.
      *
-     * @param label the kind of message; no label begins with another one
+     * @param label the kind of message; no label may be a prefix of another
      */
     public ByteString authenticate(String label, ByteString message) {
         Mac mac = mac(Arrays.copyOf(master, KEY_BYTES));

@@ -2,7 +2,7 @@ package org.keelfs.security.capability;
 
 import org.keelfs.register.RegisterRequest;
 
-/** Bits of {@code Capability.rights}. */
+/** The permission bits of {@code Capability.rights}. */
 public final class CapabilityRights {
     /** Allows READ, PROBE and STAMPS. */
     public static final int READ = 1;
@@ -17,31 +17,31 @@ public final class CapabilityRights {
     public static final int SEAL = 4;
 
     /**
-     * Rights for healing. A node gets them only in the epoch 0, in which they change nothing. Only
-     * they allow the epoch 0, which no later epoch ends.
+     * Permission to heal. A storage node gets it only for epoch 0, in which it changes nothing. It
+     * is the only permission that allows epoch 0, which no later epoch supersedes.
      */
     public static final int HEAL = 8;
 
     /**
-     * Allows to write each sector of a fragment once: a WRITE of bytes with the fragment's one
+     * Allows writing each sector of a fragment once, by a WRITE of data with the fragment's single
      * timestamp.
      */
     public static final int FILL = 16;
 
     /**
-     * What a node gets at its peers in a real epoch. With SEAL for one peer, the two would be a
-     * majority.
+     * The permissions that a storage node gets at its peers in a real epoch. They exclude SEAL,
+     * because the node and one such peer would form a majority.
      */
     public static final int OF_PEER = READ;
 
     private CapabilityRights() {}
 
-    /** The rights of which each one allows this request. */
+    /** Returns the mask of permissions of which any one allows this request. */
     public static int allowing(RegisterRequest request) {
         return switch (request) {
             case RegisterRequest.Read _ -> READ;
             case RegisterRequest.Probe _ -> READ | WRITE;
-            // The client that may seal decides the values anyway.
+            // SEAL allows a repair, because a client that may seal decides the contents anyway.
             case RegisterRequest.Write write -> write.repair() ? WRITE | SEAL : WRITE;
             case RegisterRequest.Stamps _ -> READ | SEAL | HEAL;
             case RegisterRequest.Promise _,

@@ -11,11 +11,16 @@ import org.keelfs.wire.proto.MetadataProto.NodeKey;
 import org.keelfs.wire.proto.NodeProto.Capability;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
 
-/** Checks capabilities, on the node. Any thread: the keys are replaced as a whole. */
+/**
+ * Verifies capabilities on a storage node. Thread-safe, because the keys are replaced as a whole.
+ */
 public final class CapabilityVerifier {
     private static final CapabilityVerdict EXPIRED = new CapabilityVerdict.Expired();
 
-    /** Each Mac is its own lock. Creating a Mac costs more than a check. */
+    /**
+     * One Mac per key id, shared and used as its own lock, because creating a Mac costs more than a
+     * check.
+     */
     private volatile Map<Integer, Mac> keys = Map.of();
 
     /** Replaces the keys by those of the last registration or heartbeat. */
@@ -30,8 +35,8 @@ public final class CapabilityVerifier {
     /**
      * Checks signature, subject and expiry.
      *
-     * @param subject of the other end of the connection
-     * @param serverTimeMs clock of the metadata server, as heartbeats tell it
+     * @param subject the certificate subject of the connection's peer
+     * @param serverTimeMs the metadata server's clock, as learned from heartbeats
      */
     public CapabilityVerdict verify(
             SignedCapability signed, ByteString subject, long serverTimeMs) {

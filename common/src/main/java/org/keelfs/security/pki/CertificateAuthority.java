@@ -48,20 +48,21 @@ import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
 
 /**
- * A cluster's certificate authority: EC P-256, stored in a directory.
+ * The cluster's certificate authority (CA), which issues and renews the certificates of all
+ * processes and users. It uses EC P-256 and is stored in a directory.
  *
  * <pre>
- * ca.crt    the authority's certificate, public
+ * ca.crt    the CA certificate, public
  * ca.key    its key (0600), needed only to issue certificates
  * NAME.crt  the last certificate that was issued for this name
- * NAME.key  its key (0600), unless the holder has made the key itself
+ * NAME.key  its key (0600), unless the holder generated the key itself
  * </pre>
  */
 public final class CertificateAuthority {
-    /** Validity of a new authority. A new authority needs new certificates for every process. */
+    /** Validity of a new CA. Replacing the CA requires new certificates for every process. */
     public static final Duration AUTHORITY_VALIDITY = Duration.ofDays(20 * 365);
 
-    /** Default validity of certificates. Shorter than that of their authority. */
+    /** Default validity of certificates, which is shorter than that of the CA. */
     public static final Duration CERTIFICATE_VALIDITY = Duration.ofDays(5 * 365);
 
     /** Validity of certificates that renew themselves. */
@@ -72,7 +73,7 @@ public final class CertificateAuthority {
 
     private static final String AUTHORITY = "ca";
 
-    /** Names of certificates are also names of files. */
+    /** Pattern for certificate names, which are also used as file names. */
     private static final String NAMES = "[A-Za-z0-9][A-Za-z0-9._-]{0,63}";
 
     private static final int SERIAL_BITS = 127;
@@ -88,35 +89,37 @@ public final class CertificateAuthority {
         this.key = key;
     }
 
-    /** The cluster that an authority was made for; empty when it has no name. */
+    /**
+     * Returns the name of the cluster that a CA was created for, or an empty string if it has none.
+     */
     public static String clusterOf(X509Certificate authority) {
         var subject = X500Name.getInstance(authority.getSubjectX500Principal().getEncoded());
         RDN[] units = subject.getRDNs(BCStyle.OU);
         return units.length == 0 ? "" : IETFUtils.valueToString(units[0].getFirst().getValue());
     }
 
-    /** Whether the directory holds an authority. */
+    /** Returns whether the directory holds a CA. */
     public static boolean exists(Path directory) {
         return Files.exists(directory.resolve("ca.crt"))
                 && Files.exists(directory.resolve("ca.key"));
     }
 
     /**
-     * Makes a new authority, and the directory if need be.
+     * Creates a new CA, and the directory if necessary.
      *
-     * @throws FileAlreadyExistsException when there is an authority: it is never replaced
+     * @throws FileAlreadyExistsException if there is already a CA, which is never replaced
      */
     public static CertificateAuthority create(Path directory) throws IOException {
         return create(directory, "");
     }
 
     /**
-     * The same for a cluster with a name.
+     * Creates a new CA for a named cluster, and the directory if necessary.
      *
-     * @param cluster letters, digits, dot, dash, underscore; empty: none
+     * @param cluster letters, digits, dot, dash, underscore; empty for no name
      */
     public static CertificateAuthority create(Path directory, String cluster) throws IOException {
-        // The certificate alone counts: the key may be kept elsewhere.
+        // Check only for the certificate, because the key may be kept elsewhere.
         if (Files.exists(directory.resolve("ca.crt"))) {
             throw new FileAlreadyExistsException(
                     directory.resolve("ca.crt").toString(), null, "there is an authority already");
@@ -134,8 +137,8 @@ public final class CertificateAuthority {
     }
 
     /**
-     * Makes an authority that {@link #replaces} another one, with a new key. Nothing of it is in
-     * the directory before {@link #save}.
+     * Creates a CA with a new key that {@link #replaces} another one. Nothing is written to the
+     * directory until {@link #save}.
      */
     public static CertificateAuthority successor(Path directory, X509Certificate previous)
             throws IOException {
@@ -148,9 +151,9 @@ public final class CertificateAuthority {
     }
 
     /**
-     * Whether one authority is a later one of the same cluster. The subject has 64 random bits, and
-     * so identifies the cluster. It proves nothing: anybody can make a certificate with that
-     * subject.
+     * Returns whether one CA is a successor of the other in the same cluster. The subject contains
+     * 64 random bits, and so identifies the cluster. This is not authentication, because anybody
+     * can create a certificate with that subject.
      */
     public static boolean replaces(X509Certificate later, X509Certificate earlier) {
         return later.getSubjectX500Principal().equals(earlier.getSubjectX500Principal())
@@ -158,8 +161,8 @@ public final class CertificateAuthority {
     }
 
     /**
-     * Whether a certificate names this cluster's authority as its issuer, but has another key's
-     * signature.
+     * Returns whether a certificate names this cluster's CA as its issuer, but was signed with a
+     * different key.
      */
     public static boolean isOutdated(X509Certificate issued, X509Certificate authority) {
         if (!issued.getIssuerX500Principal().equals(authority.getSubjectX500Principal())) {
@@ -182,7 +185,10 @@ public final class CertificateAuthority {
         }
     }
 
-    /** Writes the key and then the certificate into the directory, over those of a predecessor. */
+    /**
+     * Writes the key and then the certificate into the directory, overwriting those of a
+     * predecessor.
+     */
     public void save() throws IOException {
         write(directory, AUTHORITY, certificate, key);
     }
@@ -223,9 +229,9 @@ public final class CertificateAuthority {
     }
 
     /**
-     * Opens the authority of a directory.
+     * Loads the CA from a directory.
      *
-     * @throws IOException with the file and its problem
+     * @throws IOException with a message that names the file and its problem
      */
     public static CertificateAuthority load(Path directory) throws IOException {
         return new CertificateAuthority(
@@ -234,7 +240,7 @@ public final class CertificateAuthority {
                 TlsIdentity.readKey(directory.resolve("ca.key")));
     }
 
-    /** The authority's own certificate. */
+    /** Returns the CA's own certificate. */
     public X509Certificate certificate() {
         return certificate;
     }
@@ -247,7 +253,10 @@ public final class CertificateAuthority {
         return issue(name, role, hosts, List.of());
     }
 
-    /** The same for a client that may only use these volumes; none: all. */
+    /**
+     * Issues a certificate with the default validity for a client that may use only these volumes.
+     * An empty list allows all volumes.
+     */
     public TlsIdentity issue(String name, Role role, List<String> hosts, List<String> volumes)
             throws IOException {
         Instant now = Instant.now();
@@ -302,12 +311,15 @@ public final class CertificateAuthority {
                 request);
     }
 
-    /** The same for a holder that may have an account. Its fingerprint is ignored. */
+    /**
+     * Signs a certificate request for a holder that may have an account. The holder's fingerprint
+     * is ignored.
+     */
     public X509Certificate certify(PeerIdentity holder, byte[] request) throws IOException {
         return certify(holder, KeyRequest.publicKeyOf(request));
     }
 
-    /** The same for a key that is known to be the holder's. */
+    /** Signs a certificate for a public key that is already known to belong to the holder. */
     public X509Certificate certify(PeerIdentity holder, PublicKey publicKey) throws IOException {
         if (holder.role() != Role.PERSON) {
             requireUsable(holder.commonName());
@@ -327,7 +339,7 @@ public final class CertificateAuthority {
                 publicKey);
     }
 
-    /** Keeps a certificate as NAME.crt, unless that file has one of this authority. */
+    /** Stores a certificate as NAME.crt, unless that file already holds one from this CA. */
     public void keep(X509Certificate issued) throws IOException {
         String name = holderOf(issued).commonName();
         if (issued(name) == null) {
@@ -335,23 +347,24 @@ public final class CertificateAuthority {
         }
     }
 
-    /** The key of this authority for another metadata server, PKCS#8. */
+    /** Returns the CA's private key as PKCS#8, for transfer to another metadata server. */
     public byte[] exportKey() {
         return key.getEncoded();
     }
 
     /**
-     * Issues a copy of a certificate that is valid from now on. Key, rights and time of issue stay
-     * the same. So the copy is useless without the key, and is revoked whenever the original is.
+     * Issues a copy of a certificate whose validity starts now. The key, permissions and issue time
+     * stay the same, so the copy is useless without the key and is revoked whenever the original
+     * is.
      *
      * @param old may have expired
-     * @throws IOException when it is of another authority, or a later one has replaced it
+     * @throws IOException if it is from another CA, or a later certificate has replaced it
      */
     public X509Certificate renew(X509Certificate old) throws IOException {
         PeerIdentity holder = holderOf(old);
         String name = holder.commonName();
         if (holder.role() == Role.PERSON) {
-            // A person has a key on each of her devices, so no certificate replaces another.
+            // A user has a separate key on each device, so no certificate replaces another.
             return certifyNow(name, Role.PERSON, renewedNames(old, holder), old.getPublicKey());
         }
         requireUsable(name);
@@ -382,9 +395,9 @@ public final class CertificateAuthority {
     }
 
     /**
-     * The holder of a certificate, which may have expired.
+     * Returns the holder of a certificate, which may have expired.
      *
-     * @throws IOException when this authority has not issued it
+     * @throws IOException if this CA did not issue it
      */
     public PeerIdentity holderOf(X509Certificate issued) throws IOException {
         try {
@@ -418,7 +431,10 @@ public final class CertificateAuthority {
         return isUsable(name) && Files.exists(directory.resolve(name + ".crt"));
     }
 
-    /** The last certificate of this name. Null: the directory has none, or an outdated one. */
+    /**
+     * Returns the last certificate with this name, or null if the directory has none or only an
+     * outdated one.
+     */
     public @Nullable X509Certificate issued(String name) throws IOException {
         if (!isIssued(name)) {
             return null;
@@ -438,7 +454,10 @@ public final class CertificateAuthority {
         }
     }
 
-    /** The base with the lowest number from 1 that is neither in the directory nor taken. */
+    /**
+     * Returns the base name followed by the lowest number, from 1, that gives a name which is
+     * neither in the directory nor taken.
+     */
     public String freeName(String base, Predicate<String> taken) {
         int number = 1;
         while (isIssued(base + number) || taken.test(base + number)) {

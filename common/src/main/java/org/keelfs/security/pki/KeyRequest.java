@@ -16,11 +16,11 @@ import org.bouncycastle.pkcs.jcajce.JcaPKCS10CertificationRequest;
 import org.bouncycastle.pkcs.jcajce.JcaPKCS10CertificationRequestBuilder;
 
 /**
- * A new key of this host, and the request for its certificate (PKCS#10, RFC 2986). The key never
- * leaves the host. The authority chooses the subject.
+ * A newly generated key of this host, and its certificate signing request (PKCS#10, RFC 2986). The
+ * key never leaves the host. The CA chooses the subject.
  *
  * @param key EC P-256
- * @param encoded the request, DER; not to be changed
+ * @param encoded the request in DER; must not be modified
  */
 public record KeyRequest(PrivateKey key, byte[] encoded) {
     static final String SIGNATURE = "SHA256withECDSA";

@@ -33,7 +33,7 @@ public final class PemFile {
         writeKey(file, key.getEncoded());
     }
 
-    /** The same for an encoded key, PKCS#8. */
+    /** Writes a key that is already encoded as PKCS#8, readable by its owner only. */
     public static void writeKey(Path file, byte[] key) throws IOException {
         write(file, "PRIVATE KEY", key, "rw-------");
     }
@@ -45,7 +45,7 @@ public final class PemFile {
         giveTo(owner, file);
     }
 
-    /** The same for a key. */
+    /** Writes a key, preserving the owner of an existing file. */
     public static void replace(Path file, PrivateKey key) throws IOException {
         UserPrincipal owner = ownerOf(file);
         write(file, key);
@@ -53,7 +53,8 @@ public final class PemFile {
     }
 
     /**
-     * The directory's owner counts if the file is root's: an interrupted run may have left it so.
+     * Returns the owner to preserve. If the file is missing or belongs to root, this is the
+     * directory's owner, because an interrupted run may have left the file owned by root.
      */
     private static UserPrincipal ownerOf(Path file) throws IOException {
         boolean hasOwner = Files.exists(file) && !Files.getAttribute(file, "unix:uid").equals(0);

@@ -20,16 +20,16 @@ import javax.naming.InvalidNameException;
 import javax.naming.ldap.LdapName;
 
 /**
- * The holder of a certificate, as the certificate names it.
+ * The identity of a certificate's holder, as stated in the certificate.
  *
  * @param role the organisational unit of the subject
  * @param commonName the common name of the subject
  * @param fingerprint SHA-256 of the encoded certificate, lower-case hex
- * @param issuedMs when the first certificate of this key was issued, milliseconds since 1970. A
- *     renewal keeps this time, so a revocation also covers the renewals that come after it.
- * @param volumes names of the volumes that a client may use; empty: all
- * @param account random id of the row that has the holder's rights. Without this row the holder has
- *     no right. Empty: a host that has the role root unless a row limits it
+ * @param issuedMs when the first certificate for this key was issued, in milliseconds since 1970. A
+ *     renewal keeps this time, so a revocation also covers later renewals.
+ * @param volumes names of the volumes that a client may use; empty for all
+ * @param account random id of the row that holds the holder's permissions; without that row the
+ *     holder has none. It is empty for a host that has the role root unless a row restricts it
  */
 public record PeerIdentity(
         Role role,
@@ -39,21 +39,21 @@ public record PeerIdentity(
         Set<String> volumes,
         String account) {
     /**
-     * New certificates are valid from this long before they are issued: the clocks of a cluster's
-     * hosts may differ.
+     * New certificates are valid from this long before they are issued, because the clocks of a
+     * cluster's hosts may differ.
      */
     public static final Duration BACKDATED = Duration.ofHours(1);
 
-    /** Begins the alternative names of a certificate that name volumes. */
+    /** Prefix of the subject alternative names that name volumes. */
     private static final String VOLUME = "keelfs:volume:";
 
-    /** Begins the alternative name that has {@link #issuedMs}. */
+    /** Prefix of the subject alternative name that holds {@link #issuedMs}. */
     private static final String ISSUED = "keelfs:issued:";
 
-    /** Begins the alternative name that has {@link #account}. */
+    /** Prefix of the subject alternative name that holds {@link #account}. */
     private static final String ACCOUNT = "keelfs:account:";
 
-    /** Begins the common name of a person. No other certificate can have a colon in its name. */
+    /** Prefix of a user's common name. No other certificate can have a colon in its name. */
     private static final String PERSON = "user:";
 
     /** Number of the type uniformResourceIdentifier (RFC 5280, section 4.2.1.6). */
@@ -98,14 +98,17 @@ public record PeerIdentity(
         return PERSON + user;
     }
 
-    /** The name of the user. Empty: the holder is no person. */
+    /** Returns the user name, or an empty string if the holder is not a user. */
     public String user() {
         return role == Role.PERSON && commonName.startsWith(PERSON)
                 ? commonName.substring(PERSON.length())
                 : "";
     }
 
-    /** The alternative name that binds a certificate to the row of its rights. */
+    /**
+     * Returns the subject alternative name that binds a certificate to the row with its
+     * permissions.
+     */
     public static String nameOfAccount(String account) {
         return ACCOUNT + account;
     }
@@ -120,7 +123,10 @@ public record PeerIdentity(
         return ISSUED + issuedMs;
     }
 
-    /** Certificates that another tool has made lack the alternative name. */
+    /**
+     * Returns the issue time. A certificate created by another tool lacks this alternative name, so
+     * the time is derived from the start of its validity.
+     */
     private static long issuedMsOf(X509Certificate certificate) throws CertificateException {
         List<String> times = namesAfter(ISSUED, certificate);
         try {

@@ -22,14 +22,18 @@ import javax.net.ssl.SSLEngine;
 import javax.net.ssl.X509ExtendedKeyManager;
 import org.jspecify.annotations.Nullable;
 
-/** Shows the certificates of the server and its authority to callers that have none. */
+/**
+ * A key manager that presents the server's current certificate and that of its CA to callers that
+ * have no certificate of their own.
+ */
 public final class PresentCertificate extends X509ExtendedKeyManager {
     private static final String ALIAS = "server";
 
     private final Supplier<TlsIdentity> identity;
 
     /**
-     * @param identity of the server at present: the certificate is renewed from time to time
+     * @param identity supplies the server's current identity, because its certificate is renewed
+     *     from time to time
      */
     public PresentCertificate(Supplier<TlsIdentity> identity) {
         this.identity = identity;
@@ -43,8 +47,8 @@ public final class PresentCertificate extends X509ExtendedKeyManager {
     }
 
     /**
-     * The same with a certificate of any authority. Both files are PEM, and the chain begins with
-     * the server's certificate.
+     * Returns a server TLS context with a certificate from any CA. Both files are PEM, and the
+     * chain begins with the server's certificate.
      */
     public static SSLContext context(Path chain, Path key)
             throws GeneralSecurityException, IOException {

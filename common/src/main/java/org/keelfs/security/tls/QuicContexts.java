@@ -42,15 +42,15 @@ public final class QuicContexts {
     private @Nullable QuicSslContext server;
 
     /**
-     * @param revoked whether a certificate is revoked. Its holder must not get as far as a stream,
-     *     whose buffer it could fill
+     * @param revoked tests whether a certificate is revoked. Its holder must be rejected before it
+     *     gets a stream, whose buffer it could fill
      */
     public QuicContexts(TlsIdentity identity, Predicate<PeerIdentity> revoked) {
         this.revoked = revoked;
         this.identity = identity;
     }
 
-    /** For connections made. */
+    /** Returns the context for outgoing connections. */
     public synchronized QuicSslContext client() {
         if (client == null) {
             client =
@@ -62,7 +62,7 @@ public final class QuicContexts {
         return client;
     }
 
-    /** For connections accepted. */
+    /** Returns the context for incoming connections. */
     public synchronized QuicSslContext server() {
         if (server == null) {
             server =
@@ -73,7 +73,10 @@ public final class QuicContexts {
         return server;
     }
 
-    /** Why this side has refused the peer's certificate, or null. The codec drops the cause. */
+    /**
+     * Returns why this side rejected the peer's certificate, or null. The cause is kept in the
+     * session, because the codec discards it.
+     */
     public static @Nullable CertificateException refusalOf(SSLEngine engine) {
         return (CertificateException) engine.getSession().getValue(REFUSAL);
     }
@@ -116,7 +119,7 @@ public final class QuicContexts {
         return store;
     }
 
-    /** The JDK's checks. A refusal is noted in the session. */
+    /** Delegates to the JDK's checks, and records a rejection in the TLS session. */
     private final class NotingTrust extends X509ExtendedTrustManager {
         private final X509TrustManager checks;
 

@@ -11,12 +11,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * TLS contexts for both ends: TLS 1.3 only, certificates on both sides. Host names are not compared
- * with certificates. The cluster's CA decides who a peer is, wherever the peer runs. The side that
- * connects checks the role.
+ * TLS contexts for both ends of a connection: TLS 1.3 only, with mutual authentication. Host names
+ * are not checked against certificates, because the cluster's CA determines who a peer is, wherever
+ * it runs. The connecting side checks the role.
  *
- * @param client for connections made
- * @param server for connections accepted
+ * @param client for outgoing connections
+ * @param server for incoming connections
  */
 public record TlsContexts(SslContext client, SslContext server) {
     private static final Logger LOG = LoggerFactory.getLogger(TlsContexts.class);

@@ -16,11 +16,11 @@ import java.security.spec.PKCS8EncodedKeySpec;
 import java.util.Base64;
 
 /**
- * The certificate of a process, and the authority that it trusts.
+ * The certificate and key of a process, and the CA that it trusts.
  *
  * @param authority the cluster's CA
- * @param certificate of this process, signed by the authority
- * @param key of that certificate
+ * @param certificate this process's certificate, signed by the CA
+ * @param key the private key of that certificate
  */
 public record TlsIdentity(X509Certificate authority, X509Certificate certificate, PrivateKey key) {
     private static final String KEY_BEGIN = "-----BEGIN PRIVATE KEY-----";

@@ -47,7 +47,7 @@ public final class AuditLogCommand {
     static final class Show implements Callable<Integer> {
         private static final String COLUMNS = "%-20s  %-16s  %-6s  %-6s  %-14s  %-7s  %s";
 
-        /** Pauses of 100 ms between two questions for new entries. */
+        /** The number of 100 ms pauses between two polls for new entries. */
         private static final int FOLLOW_PAUSES = 5;
 
         @Mixin AdminOptions admin = new AdminOptions();
@@ -102,7 +102,8 @@ public final class AuditLogCommand {
                     reply.getEventsList()
                             .forEach(
                                     event -> System.out.println(format.apply(AuditLine.of(event))));
-                    // After an error of the output nobody reads on, as in `audit show | head`.
+                    // An output error means that nobody is reading any more, as in `audit show |
+                    // head`.
                     if ((reply.getEnd() && !follow) || System.out.checkError()) {
                         return ExitCode.OK;
                     }
@@ -152,7 +153,7 @@ public final class AuditLogCommand {
         private static final int LISTED_MAX = 10_000;
 
         /**
-         * @param findings the first {@link #LISTED_MAX} of them
+         * @param findings the first {@link #LISTED_MAX} findings
          */
         private record Verification(
                 long entries, String since, long findingCount, List<String> findings) {}

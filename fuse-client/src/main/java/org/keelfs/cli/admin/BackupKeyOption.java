@@ -15,7 +15,10 @@ import org.keelfs.cli.output.ExitCode;
 import org.keelfs.crypto.BackupKey;
 import picocli.CommandLine.Option;
 
-/** The option that names the file of the backup key. */
+/**
+ * The option that names the file of the backup key, which encrypts metadata backups. It also finds
+ * the key that a given backup needs, and verifies the backup with it.
+ */
 public final class BackupKeyOption {
     @Option(
             names = "--key-file",
@@ -31,7 +34,7 @@ public final class BackupKeyOption {
         return given == null ? paths.backupKey() : given;
     }
 
-    /** Null: the option is absent, and this host has no key. */
+    /** Reads the key. Returns null if the option is absent and this host has no key. */
     public @Nullable BackupKey read(InstallPaths paths) throws IOException {
         try {
             return given == null && !Files.exists(file(paths))
@@ -43,10 +46,10 @@ public final class BackupKeyOption {
     }
 
     /**
-     * Checks all of a backup, and returns its key, or null if it is not encrypted.
+     * Verifies an entire backup, and returns its key, or null if it is not encrypted.
      *
-     * @param acceptsPlain whether a backup without a key passes
-     * @throws CliException if the key does not fit, or the backup has none
+     * @param acceptsPlain whether an unencrypted backup is accepted
+     * @throws CliException if the key does not match, or the backup is not encrypted
      */
     @Nullable BackupKey verify(Path backup, InstallPaths paths, boolean acceptsPlain)
             throws IOException {
@@ -82,8 +85,8 @@ public final class BackupKeyOption {
     }
 
     /**
-     * Takes the backup's key from the earlier keys of this host, if it is among them. An
-     * interrupted replacement of the authority may have replaced it already.
+     * Selects the backup's key from this host's earlier keys, if it is among them. An interrupted
+     * replacement of the CA may already have replaced that key.
      */
     void findAmongEarlier(Path backup, InstallPaths paths) throws IOException {
         if (given != null && !given.toAbsolutePath().normalize().equals(paths.backupKey())) {
@@ -102,7 +105,10 @@ public final class BackupKeyOption {
         }
     }
 
-    /** Makes the named key that of this host. Another one stays beside its file. */
+    /**
+     * Installs the named key as this host's backup key. A different existing key is kept next to
+     * the key file.
+     */
     void install(InstallPaths paths) throws IOException {
         new ConfigFiles(paths).prepare();
         if (PasswordRotation.install(paths.backupKey(), PasswordFile.read(file(paths)))

@@ -59,7 +59,10 @@ public final class DashboardCommand implements Callable<Integer> {
         }
     }
 
-    /** Each server may become the leader, which has the metrics of the cluster. */
+    /**
+     * Lists all metadata servers, because any of them may become the leader, which serves the
+     * cluster's metrics.
+     */
     private static List<String> targets(AdminConnection server, String leader)
             throws InterruptedException {
         List<String> targets = new ArrayList<>();

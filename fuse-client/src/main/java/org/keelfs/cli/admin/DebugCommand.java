@@ -85,7 +85,8 @@ public final class DebugCommand {
                                                 StandardOpenOption.CREATE_NEW,
                                                 StandardOpenOption.WRITE),
                                         PosixFilePermissions.asFileAttribute(ownerOnly)));
-                // Also after Ctrl-C, and when the last bytes find a full disk.
+                // Delete the incomplete file on any failure, including Ctrl-C and a disk that
+                // fills up on the last bytes.
                 var abandon = new Thread(() -> to.toFile().delete());
                 Runtime.getRuntime().addShutdownHook(abandon);
                 try (var zip = new ZipOutputStream(out)) {
@@ -126,13 +127,17 @@ public final class DebugCommand {
             zip.closeEntry();
         }
 
-        /** A peer chooses the name. It must neither leave its directory nor control a terminal. */
+        /**
+         * Sanitizes a name that a peer chose, so that it can neither escape its directory nor send
+         * control characters to a terminal.
+         */
         private static String fileName(ZipEntry entry) {
             return entry.getName().replaceAll("[^A-Za-z0-9._-]", "_");
         }
 
         /**
-         * Adds what a process sent, in a directory of its own. A process that is silent is noted.
+         * Adds what a process sent, in a directory of its own. A process that does not respond is
+         * listed as missing.
          */
         private void add(ZipOutputStream zip, String process, Question question)
                 throws IOException, InterruptedException {

@@ -17,15 +17,19 @@ import org.keelfs.wire.proto.MetadataProto.FindLeaderRequest;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 
 /**
- * Keeps a restore away from a cluster that works. At its next failover the nodes and mounts would
- * change to the restored server, and the nodes would refuse the other servers for good.
+ * Prevents a restore while the cluster is still working. Otherwise, at the next failover the nodes
+ * and mounts would switch to the restored server, and the nodes would permanently refuse the other
+ * servers.
  */
 final class FormerLeader {
     private static final long ANSWER_MS = 5_000;
 
     private FormerLeader() {}
 
-    /** Throws if one of these servers knows a leader. A server that does not answer knows none. */
+    /**
+     * Throws if one of these servers reports a leader. A server that does not respond is treated as
+     * reporting none.
+     */
     static void requireNone(TlsIdentity caller, Collection<MetadataMember> servers)
             throws IOException {
         try (var transport = new RpcTransport(caller, RpcConfig.DEFAULT)) {

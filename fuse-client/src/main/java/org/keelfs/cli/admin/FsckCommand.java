@@ -76,7 +76,7 @@ public final class FsckCommand implements Callable<Integer> {
     @Mixin final JsonOption json = new JsonOption();
 
     /**
-     * @param path empty: of no file
+     * @param path the affected file, or empty if the finding concerns no file
      * @param onlyVersionsDiffer all replicas are intact, but some have missed writes
      */
     private record FindingLine(

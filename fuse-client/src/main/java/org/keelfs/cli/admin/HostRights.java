@@ -11,9 +11,12 @@ import org.keelfs.wire.RightsCodec;
 import org.keelfs.wire.proto.MetadataProto.RightsValue;
 import picocli.CommandLine.Option;
 
-/** The options that give a host its role and its ids. */
+/**
+ * The options that set a host's permissions: its role, and the user and group ids that it may act
+ * as.
+ */
 public final class HostRights {
-    /** As the messages allow. */
+    /** The limit of the protocol messages. */
     private static final int RANGES_MAX = 64;
 
     @Option(
@@ -35,7 +38,9 @@ public final class HostRights {
             description = "The same for groups; default: the numbers of --uids.")
     @Nullable String gids;
 
-    /** The rights that the options ask for. Null: no option is given. */
+    /**
+     * Returns the permissions that the options request, or null if none of the options is given.
+     */
     public @Nullable RightsValue value() {
         if (role == null && uids == null && gids == null) {
             return null;

@@ -17,9 +17,9 @@ import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 
 /**
- * Moves the nodes, clients and administrators of a restored host to a new certificate authority.
- * They need no token, because the host has the authority's key. Each gets a new key too, since a
- * copy of this host's files may be what was stolen.
+ * Moves the nodes, clients and administrators of a restored host to a new CA. They need no token,
+ * because the host has the CA's key. Each also gets a new key, because a copy of this host's files
+ * may be what was stolen.
  */
 final class LocalCertificates {
     private LocalCertificates() {}
@@ -65,8 +65,9 @@ final class LocalCertificates {
     }
 
     /**
-     * Nodes and clients keep their time of issue, so that a revoked one stays revoked. The
-     * administrator gets a new one, because he must be able to finish the recovery.
+     * Issues a new key and certificate. Nodes and clients keep their time of issue, so that a
+     * revoked one stays revoked. An administrator gets a new time, because the administrator must
+     * be able to finish the recovery.
      */
     private static void reissue(
             CertificateAuthority issuer, PeerIdentity old, Path keyFile, Path certificateFile)

@@ -38,7 +38,11 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** The command {@code keelfs metadata backup}. */
+/**
+ * The command {@code keelfs metadata backup}. It downloads a consistent copy of the metadata from
+ * the leader, verifies it, and then confirms it, so that the cluster retains the chunks that the
+ * backup refers to.
+ */
 @Command(
         name = "backup",
         description = {
@@ -48,12 +52,12 @@ import picocli.CommandLine.Parameters;
             "The cluster holds the chunks of the newest backups, so these restore exactly."
         })
 final class MetadataBackup implements Callable<Integer> {
-    /** A failover ends a backup, and the next leader makes a new one. */
+    /** A failover aborts a backup, which then starts over on the next leader. */
     private static final int ATTEMPTS = 3;
 
     private static final String UNFINISHED = ".keelfs-backup-";
 
-    /** An unfinished file that has not grown for this long is that of a killed command. */
+    /** An unfinished file that has not grown for this long was left by a killed command. */
     private static final Duration ABANDONED = Duration.ofHours(1);
 
     @Mixin AdminOptions admin = new AdminOptions();
@@ -95,9 +99,9 @@ final class MetadataBackup implements Callable<Integer> {
     @Mixin final JsonOption json = new JsonOption();
 
     /**
-     * The result, for programs.
+     * The result, for JSON output.
      *
-     * @param exact whether the cluster holds its chunks; null after --verify
+     * @param exact whether the cluster retains the backup's chunks; null after --verify
      */
     record Written(String file, long bytes, boolean encrypted, @Nullable Boolean exact) {}
 
@@ -136,7 +140,10 @@ final class MetadataBackup implements Callable<Integer> {
         }
     }
 
-    /** A server that does not hear this reports the backup as overdue. */
+    /**
+     * Reports a failed backup to the server. If this report is lost, the server reports the backup
+     * as overdue.
+     */
     private void tellFailure(Exception failure) {
         String why =
                 failure instanceof FileSystemException ? failure.toString() : failure.getMessage();
@@ -169,7 +176,8 @@ final class MetadataBackup implements Callable<Integer> {
             throw new CliException(
                     ExitCode.USAGE, "--keep needs a number from 1, and a directory that exists");
         }
-        // A new cluster on this host must not push out the backups of the old one.
+        // The prefix identifies the cluster, so that a new cluster on this host does not rotate
+        // out the backups of the old one.
         var authority = TlsIdentity.readCertificate(admin.load().ca());
         String prefix = "keelfs-" + PeerIdentity.fingerprintOf(authority).substring(0, 8) + "-";
         Path file =
@@ -205,8 +213,8 @@ final class MetadataBackup implements Callable<Integer> {
     }
 
     /**
-     * The file gets its name only when it is complete and durable. Returns why it is not exact, or
-     * nothing.
+     * Writes a backup, which gets its final name only when it is complete and durable. Returns the
+     * reason why it will not restore exactly, or an empty string.
      */
     private String write(Path file) throws Exception {
         Path directory = file.toAbsolutePath().resolveSibling("");
@@ -249,7 +257,10 @@ final class MetadataBackup implements Callable<Integer> {
         }
     }
 
-    /** Returns the final answer. The server may have lost the backup, for example at a failover. */
+    /**
+     * Downloads the backup, and returns the final reply. That reply may say that the server has
+     * lost the backup, for example in a failover.
+     */
     private BackupReply fetch(AdminConnection server, Path file)
             throws IOException, InterruptedException {
         var line = new TerminalLine();
@@ -268,7 +279,10 @@ final class MetadataBackup implements Callable<Integer> {
         }
     }
 
-    /** The new backup stays, also if the clock was set back. */
+    /**
+     * Deletes old backups and abandoned unfinished files. The new backup is always kept, even if
+     * the clock was set back.
+     */
     private void deleteOld(Path fresh, String prefix, int count) throws IOException {
         List<Path> files;
         try (Stream<Path> all = Files.list(target)) {

@@ -49,8 +49,8 @@ public final class MetadataBackupKey implements Callable<Integer> {
     }
 
     /**
-     * Sets the first key of a new cluster. The administrator of an older one decides himself,
-     * because he has to keep a copy.
+     * Sets the first backup key of a new cluster. In an existing cluster this is left to the
+     * administrator, who has to keep a copy of the key.
      */
     public static void setIfNew(InstallPaths paths, StatusReply status)
             throws IOException, InterruptedException {
@@ -61,7 +61,10 @@ public final class MetadataBackupKey implements Callable<Integer> {
         }
     }
 
-    /** The key is durable in its file before the server hears of it. */
+    /**
+     * Generates and sets a new key. The key is made durable in its file before it is sent to the
+     * server.
+     */
     private static void replace(InstallPaths paths) throws IOException, InterruptedException {
         Path file = paths.backupKey();
         try (var leader = asServer(paths)) {
@@ -89,7 +92,10 @@ public final class MetadataBackupKey implements Callable<Integer> {
                         .build());
     }
 
-    /** The thief of an administrator's certificate must not choose the key. */
+    /**
+     * Connects with a metadata server's certificate, because someone who has stolen an
+     * administrator's certificate must not be able to choose the key.
+     */
     private static AdminConnection asServer(InstallPaths paths) throws IOException {
         List<String> servers = new ConfigFiles(paths).names("metadata");
         if (servers.isEmpty()) {

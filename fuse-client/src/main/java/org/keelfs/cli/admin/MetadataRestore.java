@@ -35,7 +35,11 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** The command {@code keelfs metadata restore}. */
+/**
+ * The command {@code keelfs metadata restore}, which recovers a cluster that has lost its metadata
+ * servers. It makes this host the only metadata server, from a backup or from the data directory of
+ * a surviving server, and revokes the former servers.
+ */
 @Command(
         name = "restore",
         description = {
@@ -100,7 +104,7 @@ final class MetadataRestore implements Callable<Integer> {
         List<String> configured = files.names("metadata");
         checkSource(files, configured);
         if (newAuthority) {
-            // They would go on trusting the old authority.
+            // Running nodes would continue to trust the old CA.
             DataDirectory.requireStopped(
                     files.servers().stream().filter(each -> !each.isMetadataServer()).toList());
         }
@@ -182,9 +186,9 @@ final class MetadataRestore implements Callable<Integer> {
     }
 
     /**
-     * Prepares the new database beside the old one, and changes the host only after that.
+     * Prepares the new database next to the old one, and only then changes the host's setup.
      *
-     * @param owned a directory of the user who runs the server
+     * @param owned a directory owned by the user who runs the server
      */
     private void restore(ConfigFiles files, String process, Path owned) throws IOException {
         Path data = dataDirectory(files, process).toAbsolutePath();

@@ -38,7 +38,7 @@ import picocli.CommandLine.Parameters;
             NodeCommand.Remove.class
         })
 public class NodeCommand {
-    /** Which node. */
+    /** The arguments that select a node. */
     static final class Target {
         @Mixin AdminOptions admin = new AdminOptions();
 
@@ -57,7 +57,7 @@ public class NodeCommand {
 
         @Mixin final JsonOption json = new JsonOption();
 
-        /** Prints the result of an order. The text follows the name of the node. */
+        /** Prints the result of a request. The text follows the name of the node. */
         private int say(NodeReply reply, String text) {
             if (json.isSet()) {
                 JsonOutput.print(
@@ -80,8 +80,8 @@ public class NodeCommand {
         }
 
         /**
-         * The reply does not say whether the name is shared. An order by number gets the number
-         * back.
+         * Returns the node's label. The reply does not say whether other nodes share its name, so
+         * the number is included if the user selected the node by number.
          */
         private String name(NodeReply reply) {
             return new NodeId(reply.getNode()).label(reply.getName(), id != 0);
@@ -89,11 +89,11 @@ public class NodeCommand {
     }
 
     /**
-     * @param chunks that have a replica on the node
+     * @param chunks the number of chunks that have a replica on the node
      */
     record OrderResult(int id, String name, long chunks) {}
 
-    /** Changes a node that is not emptied by this. */
+    /** Sends a change that does not drain the node. */
     private static NodeReply change(Target target, ChangeNodeRequest.Builder request)
             throws Exception {
         try (var server = target.admin.connect()) {
@@ -101,7 +101,10 @@ public class NodeCommand {
         }
     }
 
-    /** Repeats an order while the remaining nodes are behind, and says so. */
+    /**
+     * Retries a request while the remaining nodes are catching up on missed writes, and tells the
+     * user why it waits.
+     */
     private static NodeReply whenCaughtUp(Callable<NodeReply> order) throws Exception {
         String shown = "";
         while (true) {
@@ -195,7 +198,9 @@ public class NodeCommand {
         }
     }
 
-    /** Pause between two looks, and at least this long between two lines. */
+    /**
+     * The interval between two polls, which is also the minimum time between two lines of output.
+     */
     private static final long POLL_INTERVAL_MS = 1_000;
 
     /** Waits until a node that is drained has no chunk left, and shows the progress. */
@@ -228,8 +233,8 @@ public class NodeCommand {
                     shown = text;
                 }
                 Poll.pause(Duration.ofMillis(POLL_INTERVAL_MS));
-                // Only ask for progress. To repeat the order would undo a `drain --stop` of another
-                // administrator.
+                // Only ask for progress. Repeating the instruction would undo another
+                // administrator's `drain --stop`.
                 reply = server.changeNode(request.setId(reply.getNode()).setWaits(true).build());
             }
             line.end(TerminalLine.bar(total, total) + " " + target.name(reply) + ": no chunk left");

@@ -35,8 +35,9 @@ import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 
 /**
- * The configuration and the certificates of the server that a restore yields. A new host gets them
- * from the backup. The constructor only checks. Used by one thread.
+ * Sets up the configuration and the certificates of the metadata server that a restore produces. A
+ * new host gets them from the backup. The constructor only validates, and changes nothing on the
+ * host. Used by one thread.
  */
 final class RestoredHost {
     private final ConfigFiles files;
@@ -45,20 +46,21 @@ final class RestoredHost {
     private final Path unpacked;
     private final Map<String, String> settings;
 
-    /** The directory of the authority; null: certificates are issued by hand. */
+    /** The directory of the CA, or null if certificates are issued by hand. */
     private final @Nullable Path authority;
 
-    /** The authority that replaces the present one; null: that one stays. */
+    /** The CA that replaces the current one, or null if the current one is kept. */
     private final @Nullable CertificateAuthority successor;
 
-    /** Whether the backup was made before this host's authority replaced another one. */
+    /** Whether the backup was made under a CA that this host's CA has since replaced. */
     private final boolean isOfEarlierAuthority;
 
     /**
      * @param process name of the server's configuration, which a new host does not have yet
      * @param unpacked the files of the backup; only a database if the source is a directory
-     * @param address of a new host; null: that of the backup if this host has it, else the default
-     * @param newAuthority whether the certificate authority is replaced
+     * @param address the address of a new host; if null, that of the backup if this host has it,
+     *     otherwise the default
+     * @param newAuthority whether the CA is replaced
      */
     RestoredHost(
             ConfigFiles files,
@@ -129,7 +131,7 @@ final class RestoredHost {
         }
     }
 
-    /** Whether the secrets in the database date from an authority that is no longer trusted. */
+    /** Whether the secrets in the database date from a CA that is no longer trusted. */
     boolean distrustsSecrets() {
         return successor != null || isOfEarlierAuthority;
     }
@@ -176,8 +178,8 @@ final class RestoredHost {
     }
 
     /**
-     * The names of all servers that the backup or this host knows. The restored server's own name
-     * is one of them if the server gets a new certificate: its old host may come back.
+     * Returns the names of all servers that the backup or this host knows. The restored server's
+     * own name is included if it gets a new certificate, because its old host may come back.
      */
     Set<String> formerServers() throws IOException {
         Set<String> names = new TreeSet<>();
@@ -209,7 +211,10 @@ final class RestoredHost {
         FormerLeader.requireNone(caller(), formerMembers());
     }
 
-    /** A new host has no certificate yet, and that of an old host may be revoked. */
+    /**
+     * Returns an identity for contacting the former servers. A temporary certificate is issued if
+     * possible, because a new host has none yet, and that of an old host may be revoked.
+     */
     private TlsIdentity caller() throws IOException {
         Path directory =
                 authority == null || CertificateAuthority.exists(authority) ? authority : unpacked;
@@ -256,8 +261,9 @@ final class RestoredHost {
     }
 
     /**
-     * Writes the configurations that are missing, and lists of members with this server only. A new
-     * authority is saved last: until then the server cannot start with its new certificate.
+     * Writes the missing configurations, and member lists that contain only this server. A new CA
+     * is saved last, so that the server cannot start with its new certificate before everything
+     * else is in place.
      */
     void configure() throws IOException {
         if (!Files.exists(paths.config(process))) {
@@ -299,7 +305,7 @@ final class RestoredHost {
     /**
      * Takes another metadata server of this host out of use, so that nothing starts it again.
      *
-     * @param aside gets its configuration and its certificate
+     * @param aside the directory to which its configuration and certificate are moved
      */
     void retire(String other, Path aside) throws IOException {
         Path config = paths.config(other);
@@ -319,7 +325,10 @@ final class RestoredHost {
         FileTrees.sync(paths.conf());
     }
 
-    /** Root restores, and the server may run as the user who owns this directory. */
+    /**
+     * Gives the restored files to the owner of this directory, because root runs the restore, while
+     * the server may run as that user.
+     */
     void handOver(Path owned) throws IOException {
         List<Path> all = new ArrayList<>(FileTrees.list(path("data-dir")));
         all.addAll(List.of(path("cert"), path("key"), MemberList.fileBeside(path("cert"))));

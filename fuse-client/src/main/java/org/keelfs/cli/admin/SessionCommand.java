@@ -65,7 +65,7 @@ public final class SessionCommand {
                 "If the host returns after all, its unsaved bytes go to lost+found."
             })
     static final class EvictSession implements Callable<Integer> {
-        /** Longer than the default term of a lease with its margin. */
+        /** Together the attempts last longer than the default lease term plus its margin. */
         private static final int ATTEMPTS_MAX = 4;
 
         private static final int PAUSE_S = 5;

@@ -42,7 +42,7 @@ import picocli.CommandLine.Option;
             "Ends with exit code 8 otherwise."
         })
 public final class StatusCommand implements Callable<Integer> {
-    /** More nodes are summed up. */
+    /** A cluster with more nodes than this is shown as a summary. */
     private static final int NODES_SHOWN_MAX = 12;
 
     @Mixin AdminOptions admin = new AdminOptions();
@@ -104,7 +104,7 @@ public final class StatusCommand implements Callable<Integer> {
         return alive(status, heard ? (System.nanoTime() - startNs) / 1_000_000 : Long.MAX_VALUE);
     }
 
-    /** Storage nodes that are alive, and that were heard from in this time. */
+    /** Counts the storage nodes that are alive and have reported within the given time. */
     public static long alive(StatusReply status, long withinMs) {
         return status.getNodesList().stream()
                 .filter(node -> node.getAlive() && node.getSilentMs() < withinMs)

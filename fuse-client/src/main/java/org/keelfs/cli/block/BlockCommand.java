@@ -169,7 +169,7 @@ public final class BlockCommand {
                 description = "Index of a sector of 4,096 bytes, from 0.")
         long sector;
 
-        /** The sector's offset, bytes. */
+        /** Returns the sector's offset in bytes. */
         long offsetIn(BlockDevice device) {
             long sectors = device.size() / SECTOR;
             if (sector < 0 || sector >= sectors) {
@@ -225,7 +225,8 @@ public final class BlockCommand {
     /**
      * One device in the output of {@code list}.
      *
-     * @param usedBytes in written sectors; null for a shared device, whose hosts do not count them
+     * @param usedBytes the size of the written sectors; null for a shared device, whose hosts do
+     *     not count them
      */
     record ListedDevice(
             String name,

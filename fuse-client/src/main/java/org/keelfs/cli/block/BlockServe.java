@@ -31,10 +31,10 @@ import picocli.CommandLine.Parameters;
             "SIGTERM and SIGINT save everything and remove the socket."
         })
 final class BlockServe implements Callable<Integer> {
-    /** The line that says "ready" begins with this. */
+    /** Prefix of the output line that signals readiness. */
     static final String URI_PREFIX = "nbd+unix:///?socket=";
 
-    /** How soon a lost device ends this command. */
+    /** Interval of the check that terminates this command when it has lost the device. */
     private static final long CHECK_SECONDS = 2;
 
     /** After a signal, the command gives up after this time without progress. */
@@ -63,7 +63,8 @@ final class BlockServe implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        // A wrong path must not take the device from other hosts, even for a moment.
+        // Check the path first, so that a wrong one does not take the device from other hosts even
+        // briefly.
         NbdServer.checkPath(socket);
         if (!acceptsLoss) {
             MarkedDevice.requireFlushed(socket);
@@ -109,7 +110,10 @@ final class BlockServe implements Callable<Integer> {
         }
     }
 
-    /** The last flush would wait through an outage of any length. */
+    /**
+     * Exits if write-back stops making progress, because the final flush would otherwise wait
+     * through an outage of any length.
+     */
     private void endWhenStuck(LongSupplier progress) {
         long before;
         do {

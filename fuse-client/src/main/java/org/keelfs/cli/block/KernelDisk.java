@@ -18,20 +18,24 @@ import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 
 /**
- * A device as /dev/nbdN: {@code keelfs block serve} in the background, and nbd-client(8), which
- * hands its socket to the kernel. One directory below /run holds all state of an attached device.
+ * Attaches a Keelfs block device to this host as /dev/nbdN. It runs {@code keelfs block serve} in
+ * the background, and has nbd-client(8) hand the server's socket to the kernel. One directory below
+ * /run holds all state of an attached device.
  */
 final class KernelDisk {
     private static final Path RUN = Path.of("/run/keelfs-block");
     private static final Path FIRST_DISK = Path.of("/dev/nbd0");
     private static final Pattern DISK = Pattern.compile("/dev/nbd\\d+");
 
-    /** nbd-client does not ask for the block size, and a shared device refuses smaller blocks. */
+    /**
+     * Passed explicitly, because nbd-client does not ask the server for the block size, and a
+     * shared device refuses smaller blocks.
+     */
     private static final String BLOCK_BYTES = "4096";
 
     private static final long POLL_MS = 50;
 
-    /** Less than TimeoutStopSec of the unit. */
+    /** Less than TimeoutStopSec of the systemd unit. */
     private static final long STOP_SECONDS = 100;
 
     private final String name;
@@ -43,7 +47,8 @@ final class KernelDisk {
     private final Path link;
 
     /**
-     * The process that connected the disk. It tells whether another program has the disk by now.
+     * File with the pid of the process that connected the disk. It reveals whether another program
+     * has taken over the disk since.
      */
     private final Path connectedBy;
 
@@ -62,7 +67,10 @@ final class KernelDisk {
         this.connectedBy = directory.resolve("connected-by");
     }
 
-    /** Returns the disk. A failure leaves no process and no file. */
+    /**
+     * Attaches the device, and returns the disk's path. A failure leaves no process and no file
+     * behind.
+     */
     Path attach(List<String> serveOptions) throws IOException, InterruptedException {
         checkHost();
         Files.createDirectories(RUN);
@@ -127,7 +135,7 @@ final class KernelDisk {
         }
     }
 
-    /** Also cleans up after a server that has died. */
+    /** Detaches the device. Also cleans up after a server that has died. */
     void detach() throws IOException, InterruptedException {
         if (!Files.exists(directory)) {
             throw new CliException(ExitCode.NOT_FOUND, name + " is not attached on this host");
@@ -161,7 +169,9 @@ final class KernelDisk {
         }
     }
 
-    /** The process that connected a disk, or nothing if the disk is free. */
+    /**
+     * Returns the pid of the process that connected a disk, or an empty string if the disk is free.
+     */
     private static String connector(Path disk) throws IOException {
         Path pid = Path.of("/sys/block").resolve(disk.getFileName()).resolve("pid");
         return Files.exists(pid) ? Files.readString(pid) : "";

@@ -15,9 +15,11 @@ import org.keelfs.client.api.BlockDevice;
 import org.keelfs.client.api.BlockDevice.Extent;
 
 /**
- * A device that marks its unflushed writes in a file beside its socket. NBD cannot tell a reconnect
- * from a new client. So the next server must not start over lost writes: it would answer their
- * flush. The marker has the boot id, because a reboot ends all clients of the socket. Thread-safe.
+ * Wraps a block device, and records in a marker file next to its socket whether it has unflushed
+ * writes. NBD cannot tell a reconnect from a new client, so a restarted server would acknowledge a
+ * flush of writes that its predecessor has lost. The marker keeps the next server from starting in
+ * that case. It contains the boot id, because a reboot terminates all clients of the socket.
+ * Thread-safe.
  */
 final class MarkedDevice implements BlockDevice, AutoCloseable {
     static final String ACCEPT = "--accept-lost-writes";
@@ -28,7 +30,7 @@ final class MarkedDevice implements BlockDevice, AutoCloseable {
     private final Path path;
     private final byte[] bootId = Files.readAllBytes(BOOT_ID);
 
-    /** No channel: the interrupt of one request would close it. */
+    /** Not a FileChannel, because interrupting one request would close that. */
     private final RandomAccessFile marker;
 
     @GuardedBy("this")

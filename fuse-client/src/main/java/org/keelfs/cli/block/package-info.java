@@ -1,4 +1,4 @@
-/** The command {@code block}: block devices. */
+/** The command {@code block}, which manages block devices and serves them over NBD. */
 @NullMarked
 package org.keelfs.cli.block;
 

@@ -66,7 +66,7 @@ public final class ClusterCommand {
         /** A node with a longer name could not register (metadata.proto). */
         private static final int RACK_BYTES_MAX = 255;
 
-        /** What a suggested command needs at its end to find the same directory. */
+        /** The argument that a suggested command needs in order to use the same directory. */
         String dirArgument() {
             return dir == null ? "" : " --dir " + dir;
         }
@@ -83,7 +83,7 @@ public final class ClusterCommand {
             }
             InstallPaths paths = InstallPaths.of(dir);
             for (Path disk : disks) {
-                // The store is given to the user of the nodes, with all that is in it.
+                // The nodes' system user becomes the owner of the store and of everything in it.
                 Path store = ConfigFiles.storeOn(disk);
                 if (!foreground
                         && (store.startsWith(paths.data()) || store.startsWith(paths.conf()))) {
@@ -98,7 +98,7 @@ public final class ClusterCommand {
         }
     }
 
-    /** Refuses disks that are not there, or have names that a unit of systemd cannot hold. */
+    /** Rejects disks that do not exist, or whose names cannot be used in a systemd unit. */
     static void requireDirectories(List<Path> disks) {
         for (Path disk : disks) {
             if (!disk.toString().matches("[^\\s\"\\\\%]+")) {

@@ -194,7 +194,10 @@ final class ClusterCreate implements Callable<Integer> {
         }
     }
 
-    /** Another server may have given out any name, so this host must not choose one. */
+    /**
+     * Whether the cluster has other metadata servers. If so, this host must not choose certificate
+     * names, because another server may have issued any name.
+     */
     private static boolean hasPeers(ConfigFiles files) throws IOException {
         String certificate = ConfigFiles.setting(files.paths().config(NewServer.CONFIG), "cert");
         return !certificate.isEmpty()

@@ -114,9 +114,9 @@ final class ClusterInvite implements Callable<Integer> {
     }
 
     /**
-     * Prints the commands for several hosts.
+     * Prints the join commands for several hosts.
      *
-     * @param clients whether the hosts mount; else they store
+     * @param clients true for client hosts, false for storage hosts
      */
     static void print(
             AdminConnection server,
@@ -169,7 +169,7 @@ final class ClusterInvite implements Callable<Integer> {
         if (client) {
             String volume = ClientSettings.MAIN_VOLUME;
             Path file = PasswordFile.defaultFile(paths);
-            // The host of a further metadata server need not be a client.
+            // The host of an additional metadata server need not be a client.
             if (Files.exists(paths.client())) {
                 var mount = ConfigFile.load(paths.client(), MountConfig.class);
                 volume = mount.volume();

@@ -47,7 +47,10 @@ import picocli.CommandLine.Parameters;
             "`keelfs cluster invite` prints the token. It works once."
         })
 final class ClusterJoin implements Callable<Integer> {
-    /** The request uses the token up. After Ctrl-C its answer has this time to reach the disk. */
+    /**
+     * How long the command continues after Ctrl-C, so that the reply can reach the disk. The
+     * request consumes the token, so the reply must not be lost.
+     */
     private static final Duration CERTIFICATE_GRACE = Duration.ofMinutes(1);
 
     @Mixin ClusterCommand.Options options = new ClusterCommand.Options();
@@ -80,14 +83,14 @@ final class ClusterJoin implements Callable<Integer> {
                             + ".")
     @Nullable Integer port;
 
-    /** The configurations whose certificates are of an authority that has been replaced. */
+    /** The configurations whose certificates were issued by a CA that has been replaced. */
     private Set<String> outdated = Set.of();
 
     @Override
     public Integer call() throws Exception {
         List<Path> disks = options.disks;
         ConfigFiles files = options.files();
-        // Without options, a host joins again as what it was.
+        // Without options, a host rejoins with the roles that it already has.
         boolean again = disks.isEmpty() && !client && !metadata;
         if (again && files.all().isEmpty()) {
             throw new CliException(ExitCode.USAGE, "--node DIR, --client or --metadata is missing");
@@ -140,7 +143,10 @@ final class ClusterJoin implements Callable<Integer> {
         }
     }
 
-    /** Each certificate counts for itself, because an earlier join may have been interrupted. */
+    /**
+     * Finds the configurations that belong to a replaced CA. Each certificate is checked
+     * separately, because an earlier join may have been interrupted.
+     */
     private static Set<String> outdated(ConfigFiles files, JoinToken invitation)
             throws IOException {
         Path file = files.paths().pki().resolve("ca.crt");
@@ -155,7 +161,7 @@ final class ClusterJoin implements Callable<Integer> {
             }
         }
         for (String name : files.names("node")) {
-            // A node whose certificate was issued by hand still trusts the old authority.
+            // A node whose certificate was issued by hand still trusts the old CA.
             Path config = files.paths().config(name);
             Path trusted = Path.of(ConfigFiles.setting(config, "ca"));
             if (ConfigFiles.isOutdated(config, authority)
@@ -168,7 +174,7 @@ final class ClusterJoin implements Callable<Integer> {
         return found;
     }
 
-    /** Returns the token's authority, if it is this host's or has replaced it. */
+    /** Returns the token's CA if it is this host's CA or has replaced it, and throws otherwise. */
     private static X509Certificate sameOrLater(Path file, JoinToken invitation) throws IOException {
         X509Certificate own = TlsIdentity.readCertificate(file);
         if (PeerIdentity.fingerprintOf(own).equals(invitation.authority())) {
@@ -295,7 +301,10 @@ final class ClusterJoin implements Callable<Integer> {
         printJoined(authority, reply, newClient);
     }
 
-    /** A node counts as outdated until its certificates are replaced, so they come last. */
+    /**
+     * Stores the renewed certificates. They are written last, because a node is considered outdated
+     * only until its certificates are replaced.
+     */
     private void keepRenewed(ConfigFiles files, JoinClient.Admitted admitted, Set<Path> expired)
             throws IOException {
         JoinReply reply = admitted.reply();
@@ -367,7 +376,10 @@ final class ClusterJoin implements Callable<Integer> {
         }
     }
 
-    /** Returns the name in the certificate. The leader may be gone before its first use. */
+    /**
+     * Stores an issued certificate, and returns the name in it. The member list is stored too,
+     * because the leader may be gone before the certificate is first used.
+     */
     private static String keep(
             ConfigFiles files, JoinReply reply, ByteString issued, KeyRequest key)
             throws IOException {
@@ -379,7 +391,10 @@ final class ClusterJoin implements Callable<Integer> {
         return files.keep(identity, membersOf(reply));
     }
 
-    /** Empty for a single server, which may listen on all addresses. */
+    /**
+     * Returns the metadata servers, or an empty list for a single server, because that may listen
+     * on all addresses.
+     */
     private static List<MetadataMember> membersOf(JoinReply reply) {
         FindLeaderReply group = reply.getGroup();
         return group.getMembersCount() > 1 ? group.getMembersList() : List.of();

@@ -133,7 +133,10 @@ public final class CoordCommand implements Callable<Integer> {
         }
     }
 
-    /** A volume keeps its number of replicas. The password is made with the volume. */
+    /**
+     * Returns the number of replicas. An existing volume keeps its number, and is recognized by its
+     * password file, which is created with it.
+     */
     private int replicas(LocalCluster cluster) {
         if (!Files.exists(cluster.paths().password())) {
             return replication != null ? replication : Math.min(REPLICAS, nodes.size());
@@ -213,10 +216,11 @@ public final class CoordCommand implements Callable<Integer> {
     }
 
     /**
-     * The volume's parity is a pack rule for its root. A child process sets the rule, because the
-     * memory of this process is sized for a server.
+     * Sets the volume's default erasure code, which is a rule for erasure-coded chunks (packs) on
+     * its root directory. A child process sets the rule, because the memory of this process is
+     * sized for a server.
      *
-     * @return false if the server has ended first
+     * @return false if the server has terminated first
      */
     private static boolean setParity(LocalCluster cluster, ErasureCode code, Future<?> server)
             throws IOException, InterruptedException {

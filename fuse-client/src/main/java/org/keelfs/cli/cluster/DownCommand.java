@@ -31,14 +31,14 @@ public final class DownCommand implements Callable<Integer> {
     /** Mounts give up after 30 s without progress. Mounts that hang longer are killed. */
     private static final long MOUNT_S = 45;
 
-    /** The metadata server waits so long for the storage nodes to end. */
+    /** How long the storage nodes get to exit before the metadata server is stopped. */
     private static final long NODES_FIRST_S = 4;
 
     private static final long SERVER_S = 8;
 
     /**
-     * In a training, each JVM writes its record when it ends. On a busy host that takes much
-     * longer.
+     * Timeout in an AOT training run, where each JVM writes its recording when it exits. On a busy
+     * host that takes much longer than a normal exit.
      */
     private static final long TRAINED_S = 80;
 
@@ -81,8 +81,9 @@ public final class DownCommand implements Callable<Integer> {
     }
 
     /**
-     * The mounts end first: they need the servers to save their data. The storage nodes are next:
-     * their last heartbeat tells the metadata server where their logs end.
+     * Stops the processes in order. Mounts go first, because they need the servers to save their
+     * data. Storage nodes are next, because their last heartbeat tells the metadata server where
+     * their logs end.
      */
     private void stop(LocalCluster cluster, LocalProcesses processes)
             throws IOException, InterruptedException {
@@ -111,7 +112,10 @@ public final class DownCommand implements Callable<Integer> {
         remove(cluster.directory(), List.of("tmp"));
     }
 
-    /** Unsaved data has the highest code, and is the most important failure. */
+    /**
+     * Prints a problem, and keeps the highest exit code. Unsaved data has the highest, because it
+     * is the most important failure.
+     */
     private void tell(int code, String line) {
         System.err.println("down: " + line);
         this.code = Math.max(this.code, code);

@@ -25,24 +25,31 @@ import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.Role;
 
 /**
- * Files of a cluster that runs on this host in one directory: configuration, certificates and the
- * password of the volume. They are made once; what a user changed stays.
+ * The files of a cluster that runs on this host in a single directory: configuration, certificates
+ * and the volume's password. Each file is created only once, so that a user's changes are
+ * preserved.
  */
 final class LocalCluster {
     private static final String LOCALHOST = "127.0.0.1";
 
-    /** Below the ports that the kernel gives to outgoing connections. */
+    /** The port range lies below the kernel's ephemeral ports. */
     private static final int PORT_MIN = 20_000;
 
     private static final int PORTS = 11_000;
 
-    /** The kernel may still be closing the sockets of a process that was just killed. */
+    /**
+     * How often a port is checked before it is considered taken, because the kernel may still be
+     * closing the sockets of a process that was just killed.
+     */
     private static final int TAKEN_LOOKS = 30;
 
     static final List<String> DIRECTORIES =
             List.of("conf", "data", "log", "pid", "pki", "secret", "tmp");
 
-    /** Another `up` or `down` of this directory ends within this time. */
+    /**
+     * How long to wait for another `up` or `down` in this directory, which finishes within this
+     * time.
+     */
     private static final long LOCK_S = 120;
 
     /** The numbers that `up` was asked for. */
@@ -54,7 +61,7 @@ final class LocalCluster {
     private int nextPort;
 
     /**
-     * @param basePort the first port to take; 0: a random one
+     * @param basePort the first port to use, or 0 for a random one
      */
     LocalCluster(Path directory, int basePort) {
         this.directory = directory;
@@ -101,7 +108,9 @@ final class LocalCluster {
         return directory.resolve("pid").resolve(file);
     }
 
-    /** Refuses a directory where {@code down} would remove the files of others. */
+    /**
+     * Refuses a directory that contains unrelated files, because {@code down} would remove them.
+     */
     void requireNoFilesOfOthers() throws IOException {
         // A restored backup may have no settings. An administrator may have made only settings.
         if (Files.exists(paths.password()) || !files.all().isEmpty()) {
@@ -121,7 +130,10 @@ final class LocalCluster {
         }
     }
 
-    /** Refuses a copy of another cluster's directory: its settings name the original's stores. */
+    /**
+     * Refuses a copy of another cluster's directory, whose settings still point to the original's
+     * stores.
+     */
     void requireOwnStores() throws IOException {
         for (String name : files.names("metadata")) {
             Path config = paths.config(name);
@@ -144,7 +156,7 @@ final class LocalCluster {
         }
     }
 
-    /** Allows one `up` or `down` at a time. Closing the file ends the lock. */
+    /** Allows one `up` or `down` at a time. Closing the file releases the lock. */
     FileChannel lock() throws IOException, InterruptedException {
         FileChannel file =
                 FileChannel.open(
@@ -204,9 +216,9 @@ final class LocalCluster {
     }
 
     /**
-     * The file with the volume's password. It is made with the volume.
+     * Returns the file with the volume's password, which is created together with the volume.
      *
-     * @param given by the user; null: that of this directory
+     * @param given the file that the user named, or null for that of this directory
      */
     Path password(@Nullable String given) throws IOException {
         if (given != null) {
@@ -228,7 +240,7 @@ final class LocalCluster {
     void configure(List<String> servers, Size size, int racks) throws IOException {
         for (String name : servers) {
             if (!Files.exists(paths.config(name))) {
-                // A follower can send a browser only to a fixed port.
+                // A follower can redirect a browser only to a fixed port.
                 String dashboard = servers.size() > 1 ? "\ndashboard-port: " + freePort() : "";
                 files.metadata(
                         name,
@@ -291,7 +303,7 @@ final class LocalCluster {
                 files.identity(name));
     }
 
-    /** Adds quotes where YAML could read a number, a truth value or null. */
+    /** Adds quotes where YAML could read a number, a boolean or null. */
     private static String plain(String text) {
         return text.equals(LOCALHOST) || text.matches("node[0-9]+")
                 ? text
@@ -308,7 +320,7 @@ final class LocalCluster {
                 Integer.parseInt(ConfigFiles.setting(paths.config(name), "port")));
     }
 
-    /** Whether a process takes connections. */
+    /** Whether a process accepts connections. */
     boolean isListening(String name) {
         String port = ConfigFiles.setting(paths.config(name), "port");
         return ConfigFiles.isTaken(address(name), Integer.parseInt(port));
@@ -328,10 +340,11 @@ final class LocalCluster {
     }
 
     /**
-     * Gives a process that does not run other ports if another program uses its own.
+     * Assigns new ports to a stopped process if another program is using its configured ones.
      *
      * @param isInUse whether a running process knows the port of the metadata server
-     * @param isRecorded whether the replicated log has the ports of this metadata server
+     * @param isRecorded whether the ports of this metadata server are recorded in the replicated
+     *     log
      */
     void renewPorts(String name, boolean isInUse, boolean isRecorded)
             throws IOException, InterruptedException {
@@ -339,7 +352,7 @@ final class LocalCluster {
                 List.of("port", "raft-port", "join-port", "dashboard-port", "metrics-port")) {
             String port = ConfigFiles.setting(paths.config(name), key);
             String host = key.equals("metrics-port") ? LOCALHOST : address(name);
-            // 0 is a free port, and -1 none.
+            // 0 means any free port, and -1 means none.
             boolean fixed = port.matches("[1-9][0-9]*");
             if (!fixed || !staysTaken(host, Integer.parseInt(port))) {
                 continue;

@@ -15,11 +15,11 @@ import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 
 /**
- * The processes of a local cluster, which go on when this command ends. Their ids are in files.
- * Thread-safe.
+ * Starts and stops the processes of a local cluster. They keep running after this command exits, so
+ * their ids are kept in pid files. Thread-safe.
  */
 final class LocalProcesses {
-    /** A longer log is put aside at the next start. */
+    /** A longer log is rotated at the next start. */
     private static final long LOG_BYTES_MAX = 64 << 20;
 
     private static final long STOP_S = 60;
@@ -30,7 +30,7 @@ final class LocalProcesses {
     private boolean abandoned;
 
     /**
-     * @param environment besides that of this process
+     * @param environment variables to add to the environment of this process
      */
     LocalProcesses(LocalCluster cluster, Map<String, String> environment) {
         this.cluster = cluster;
@@ -59,7 +59,7 @@ final class LocalProcesses {
     /**
      * Starts a process.
      *
-     * @param command of the command line, with its arguments
+     * @param command the keelfs subcommand and its arguments
      */
     synchronized void start(String name, String... command) throws IOException {
         if (abandoned) {
@@ -94,7 +94,7 @@ final class LocalProcesses {
         return started.containsKey(name);
     }
 
-    /** Processes that this command started and that have ended. They are forgotten. */
+    /** Returns and forgets the processes that this command started and that have exited. */
     synchronized List<String> takeDead() throws IOException {
         List<String> dead =
                 started.entrySet().stream()
@@ -157,7 +157,10 @@ final class LocalProcesses {
         return names.stream().filter(name -> running(name) != 0).toList();
     }
 
-    /** The JDK cannot send these signals. The shell can: the launcher needs it, too. */
+    /**
+     * Sends a signal through the shell, because the JDK cannot send these signals. The launcher
+     * requires the shell anyway.
+     */
     private void signal(String signal, List<String> names)
             throws IOException, InterruptedException {
         for (String name : names) {
@@ -169,7 +172,7 @@ final class LocalProcesses {
         }
     }
 
-    /** A signal ends this command. */
+    /** Called when a signal terminates this command. */
     void onInterrupt() {
         if (hasStarted()) {
             System.err.println("up: interrupted; stopping what it has started");

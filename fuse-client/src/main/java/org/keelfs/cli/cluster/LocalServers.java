@@ -13,8 +13,8 @@ import org.keelfs.rpc.MemberList;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 
 /**
- * The metadata servers of a local cluster, as their files show them. No server needs to run. A
- * removed server keeps its files, and its name is not used again.
+ * Determines the metadata servers of a local cluster from their files, so that no server needs to
+ * be running. A removed server keeps its files, and its name is not reused.
  */
 final class LocalServers {
     private static final String KIND = "metadata";
@@ -25,7 +25,7 @@ final class LocalServers {
         this.cluster = cluster;
     }
 
-    /** The servers that should run: the members, and those that have still to add themselves. */
+    /** The servers that should run: the members, and those that have yet to add themselves. */
     List<String> present() throws IOException {
         List<String> members = members();
         return cluster.files().names(KIND).stream()
@@ -77,7 +77,7 @@ final class LocalServers {
         return members;
     }
 
-    /** Whether a server is a member of a group that has outlived the server's database. */
+    /** Whether a server is still a member of the group, but has lost its database. */
     boolean isWiped(String name) throws IOException {
         List<String> members = members();
         return members.size() > 1 && members.contains(name) && !hasDatabase(name);
@@ -88,7 +88,10 @@ final class LocalServers {
         return Files.exists(path(name, "data-dir").resolve("raft"));
     }
 
-    /** Tells a server that is no member where the members are. The server then adds itself. */
+    /**
+     * Gives a server that is not yet a member the addresses of the members, so that it can add
+     * itself.
+     */
     void maybeIntroduce(String name) throws IOException {
         List<String> members = members();
         if (members.contains(name) || hasDatabase(name)) {

@@ -29,9 +29,14 @@ import org.keelfs.rpc.RpcException;
 import org.keelfs.wire.proto.MetadataProto.MemberStatus;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 
-/** One start of a local cluster, or of its missing processes. */
+/**
+ * Performs one start of a local cluster. It launches the servers and mounts that are not running,
+ * creates the volume if necessary, and waits until everything responds.
+ */
 final class LocalStart {
-    /** Time for the processes to answer. Most of it is for stores that have to recover. */
+    /**
+     * How long the processes have to respond. Most of this time is for stores that have to recover.
+     */
     private static final long START_S = 120;
 
     static final long PROGRESS_S = 3;
@@ -84,7 +89,7 @@ final class LocalStart {
                 status = await(server, String.join(" ", awaitedServers(status)));
             }
             if (servers.size() > 1) {
-                // The next command may find the first server dead.
+                // Store the member list, because the next command may find the first server dead.
                 MemberList.write(
                         MemberList.fileBeside(admin.cert()),
                         status.getMembersList().stream().map(MemberStatus::getMember).toList());
@@ -112,7 +117,8 @@ final class LocalStart {
     }
 
     /**
-     * Whether to start this process. One that is being stopped is missing as soon as it has ended.
+     * Whether this process has to be started. One that is being stopped becomes missing as soon as
+     * it has exited.
      */
     private boolean isMissing(String name) {
         return processes.running(name) == 0
@@ -154,7 +160,7 @@ final class LocalStart {
         processes.start(name, "metadata-server");
     }
 
-    /** Metadata servers that are no members yet, or that still start. */
+    /** The metadata servers that are not members yet, or are still starting. */
     private List<String> awaitedServers(StatusReply status) {
         if (servers.size() == 1) {
             return List.of();
@@ -175,7 +181,10 @@ final class LocalStart {
         return name.startsWith("node");
     }
 
-    /** The start goes on without a storage node, and without a minority of the metadata servers. */
+    /**
+     * Records a failed process. The start continues if it is a storage node or a minority of the
+     * metadata servers, and fails otherwise.
+     */
     private void onFailed(String name) throws IOException {
         failed.add(name);
         List<String> members = group.members();
@@ -186,13 +195,13 @@ final class LocalStart {
         }
     }
 
-    /** The state of the cluster, when the metadata server answers. */
+    /** Waits until the metadata server responds, and returns the cluster's status. */
     private StatusReply await(AdminConnection server, String what)
             throws IOException, InterruptedException {
         while (true) {
             look(what);
             try {
-                // A connection that fails costs a hundred times as much as this look.
+                // Check the port first, because a failed connection costs a hundred times as much.
                 if (servers.stream().anyMatch(cluster::isListening)) {
                     return server.status();
                 }
@@ -206,15 +215,15 @@ final class LocalStart {
     }
 
     /**
-     * Storage nodes that live. The server takes a killed node for alive for some time, so after a
-     * start only new reports count.
+     * Counts the live storage nodes. The server considers a killed node alive for some time, so
+     * after a start only new heartbeats are counted.
      */
     private long heard(StatusReply status) {
         long sinceMs = (System.nanoTime() - beganNs) / 1_000_000;
         return StatusCommand.alive(status, processes.hasStarted() ? sinceMs : Long.MAX_VALUE);
     }
 
-    /** Looks for processes that did not start or have ended, and prints the progress. */
+    /** Checks for processes that did not start or have exited, and prints the progress. */
     private void look(String what) throws IOException, InterruptedException {
         for (String dead : processes.takeDead()) {
             onFailed(dead);
@@ -233,7 +242,7 @@ final class LocalStart {
 
     // ---- mounts ----
 
-    /** The mount point in use, else the one that the number of mounts asks for. */
+    /** Returns the mount point in use, or else the one that follows from the number of mounts. */
     private Path mountPoint(String name) throws IOException {
         Path used = cluster.pid(name + ".dir");
         if (Files.exists(used) && processes.running(name) != 0) {
@@ -258,7 +267,7 @@ final class LocalStart {
                         .filter(MountTable::isConnected)
                         .isPresent()
                 && !isMounted(name)) {
-            // The old process serves a container, and ends with it.
+            // The old process still serves a container, and exits together with it.
             Files.delete(cluster.pid(name + ".pid"));
         }
         if (!isMissing(name)) {
@@ -305,7 +314,7 @@ final class LocalStart {
         System.out.println("stop: " + command("down", ""));
     }
 
-    /** Prints three things to try. A shell in the working directory runs them as they are. */
+    /** Prints three commands to try, which can be pasted into a shell in the working directory. */
     void suggest() throws IOException {
         System.out.println("\nThings to try:");
         if (size.mounts() == 0) {

@@ -50,13 +50,22 @@ import org.keelfs.wire.proto.MetadataProto.ServerSecrets;
 
 /** The metadata server that {@code cluster join --metadata} sets up on this host. */
 final class NewServer {
-    /** A host has one metadata server. The unit of systemd names this configuration. */
+    /**
+     * Name of the configuration. A host has one metadata server, and the systemd unit refers to
+     * this name.
+     */
     static final String CONFIG = "metadata1";
 
-    /** The ports for joining, for the dashboard and for Raft follow that of the server. */
+    /**
+     * The highest port of a server, which leaves space for the join, dashboard and Raft ports that
+     * follow it.
+     */
     static final int PORT_MAX = 65_532;
 
-    /** Enough for a start and a snapshot of some GB. */
+    /**
+     * How long to wait for membership: enough for a start and the transfer of a snapshot of several
+     * GB.
+     */
     private static final long MEMBER_SECONDS = 120;
 
     private static final long ASK_MS = 5_000;
@@ -65,7 +74,7 @@ final class NewServer {
     private final @Nullable String host;
     private final int port;
 
-    /** Whether it takes over the configuration of a server that had an earlier authority. */
+    /** Whether the server takes over the configuration of one that belonged to an earlier CA. */
     private final boolean replaces;
 
     private final boolean needsAdmin;
@@ -73,9 +82,10 @@ final class NewServer {
     private final KeyRequest adminKey = KeyRequest.create();
 
     /**
-     * @param host null: the address with which this host reaches the leader
-     * @param port null: the default. A server that is configured already keeps its host and port
-     * @param needsAdmin whether this host has no valid certificate of an administrator
+     * @param host the server's address, or null for the one with which this host reaches the leader
+     * @param port the server's port, or null for the default. A server that is already configured
+     *     keeps its host and port
+     * @param needsAdmin whether this host lacks a valid administrator's certificate
      */
     NewServer(ConfigFiles files, @Nullable String host, @Nullable Integer port, boolean needsAdmin)
             throws IOException {
@@ -123,7 +133,10 @@ final class NewServer {
         }
     }
 
-    /** Writes all files. The server's configuration is the last one, so it implies the others. */
+    /**
+     * Writes all files. The server's configuration is written last, so that its existence implies
+     * that of the others.
+     */
     void install(JoinClient.Admitted admitted, OneTimeSecret secret) throws IOException {
         JoinReply reply = admitted.reply();
         X509Certificate authority = JoinClient.certificate(reply.getAuthority());
@@ -161,7 +174,10 @@ final class NewServer {
         }
     }
 
-    /** The former server's database is of a group that no longer exists. */
+    /**
+     * Reuses the former server's configuration, but sets its database aside, because that belongs
+     * to a group that no longer exists.
+     */
     private void takeOverConfiguration(String name) throws IOException {
         Path config = files.paths().config(CONFIG);
         Path data = Path.of(ConfigFiles.setting(config, "data-dir"));
@@ -177,8 +193,9 @@ final class NewServer {
     }
 
     /**
-     * Tells the client of this host, if there is one, of the installed server. The first host may
-     * be lost before the client connects. A failure only warns: the token is used up by now.
+     * Adds the new server to the member list of this host's client, if there is one, because the
+     * first host may be lost before the client connects. A failure is only a warning, because the
+     * token has been used up by now.
      */
     void addToClient(JoinReply reply) {
         Path config = files.paths().config(CONFIG);
@@ -215,7 +232,7 @@ final class NewServer {
     /**
      * Waits until the started server of this host is a member, and tells the user the outcome.
      *
-     * @return false: the server is not a member yet, and keeps trying
+     * @return false if the server is not a member yet, and keeps trying
      */
     static boolean awaitMember(ConfigFiles files, Services services)
             throws IOException, InterruptedException {
@@ -252,7 +269,7 @@ final class NewServer {
         return false;
     }
 
-    /** Empty while no server leads. */
+    /** Returns the names of the members, or an empty list while there is no leader. */
     private static List<String> members(AdminConnection admin) throws InterruptedException {
         try {
             return admin.status().getMembersList().stream()
@@ -267,9 +284,10 @@ final class NewServer {
     }
 
     /**
-     * Refuses to start a server of this host unless the inviting cluster accepts its certificate.
-     * Its name proves nothing: a restored server may have the same. After a restore, two revoked
-     * servers would form a majority of the old group. So only the servers of the token are asked.
+     * Refuses to start this host's server unless the inviting cluster accepts its certificate. The
+     * server's name proves nothing, because a restored server may have the same name. Only the
+     * servers in the token are asked, because after a restore two revoked servers could form a
+     * majority of the old group.
      */
     static void requireAccepted(ConfigFiles files, JoinToken token)
             throws IOException, InterruptedException {

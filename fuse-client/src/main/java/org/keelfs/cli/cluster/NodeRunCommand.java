@@ -91,7 +91,10 @@ public final class NodeRunCommand extends NodeCommand implements Callable<Intege
         return address;
     }
 
-    /** A node that cannot listen must leave no files, which would fix its address. */
+    /**
+     * Checks the address before any file is written, because the files would tie the node to an
+     * address on which it cannot listen.
+     */
     private void requireFree(InetSocketAddress address) {
         try (var socket = new ServerSocket()) {
             socket.bind(address);
@@ -123,7 +126,8 @@ public final class NodeRunCommand extends NodeCommand implements Callable<Intege
         }
         cluster.makeCertificates(List.of(), List.of(id));
         int number = cluster.files().nextNode();
-        // As with `up`, each node counts as a host: the fragments of a pack need different hosts.
+        // As with `up`, each node is treated as a separate host, because the fragments of an
+        // erasure-coded chunk (pack) need different hosts.
         cluster.configureNode(
                 "node" + number,
                 id,

@@ -13,8 +13,8 @@ import org.keelfs.cli.output.ExitCode;
 import picocli.CommandLine.Option;
 
 /**
- * The directory that {@code keelfs node} and {@code keelfs coord} share. The first of them makes
- * the common files.
+ * The cluster directory that {@code keelfs node} and {@code keelfs coord} share. Whichever of them
+ * runs first creates the common files.
  */
 final class SharedDirectory {
     /** Name of the metadata server. */
@@ -66,9 +66,9 @@ final class SharedDirectory {
     }
 
     /**
-     * Keeps the {@code --replication} of {@code coord} for its next start.
+     * Saves the {@code --replication} of {@code coord} for its next start.
      *
-     * @param replicas 0: not chosen yet
+     * @param replicas the number of replicas, or 0 if it has not been chosen yet
      */
     static void remember(LocalCluster cluster, int replicas) throws IOException {
         String text = "# What `keelfs coord` was asked for.\nreplication: " + replicas + "\n";

@@ -67,7 +67,7 @@ public final class UpCommand implements Callable<Integer> {
     @Option(names = "--mount-needs", hidden = true)
     @Nullable String mountNeeds;
 
-    /** Null: the option is not given. */
+    /** The options for the size of the cluster. A field is null if its option is not given. */
     static final class Counts {
         @Option(
                 names = "--metadata",
@@ -176,7 +176,10 @@ public final class UpCommand implements Callable<Integer> {
                 "--replicas %d needs as many --nodes or more, not %d".formatted(replicas, nodes));
     }
 
-    /** Options of an earlier `up` stay in effect. The number of nodes never falls. */
+    /**
+     * Determines the size of the cluster. The options of an earlier `up` stay in effect, and the
+     * number of nodes never decreases.
+     */
     private LocalCluster.Size size(LocalCluster cluster) throws IOException {
         int earlierNodes = cluster.earlier("nodes");
         int nodes = wanted.nodes != null ? wanted.nodes : earlierNodes > 0 ? earlierNodes : 3;

@@ -34,10 +34,10 @@ import org.keelfs.wire.proto.RelayProto.LocateNodeRequest;
 import org.keelfs.wire.proto.RelayProto.LocatedNode;
 
 /**
- * The checks over the network with one certificate: the metadata servers, their clock and the
- * storage nodes. Each step calls its peers in parallel. This class does not use {@code
- * LeaderFinder}, which hides the failures of single servers and rewrites the list of members.
- * Confined to one thread.
+ * The network checks of {@code keelfs doctor}, made with one certificate: whether the metadata
+ * servers and the storage nodes are reachable, and whether the clocks agree. Each step calls its
+ * peers in parallel. This class does not use {@code LeaderFinder}, which hides the failures of
+ * individual servers and rewrites the member list. Confined to one thread.
  */
 final class ClusterChecks implements AutoCloseable {
     static final String SET_CLOCK =
@@ -46,14 +46,17 @@ final class ClusterChecks implements AutoCloseable {
     private static final int TIMEOUT_MS = TimedProbe.TIMEOUT_MS;
 
     /**
-     * What a metadata server has answered.
+     * The reply of one metadata server, or the failure to get one.
      *
      * @param view empty after a failure
-     * @param aheadMs by how much this host's clock is at least ahead; negative: behind
+     * @param aheadMs the least amount by which this host's clock is ahead; negative if it is behind
      */
     private record ServerAnswer(
             String address, FindLeaderReply view, long aheadMs, @Nullable Throwable failure) {
-        /** The server has read its clock during the call, so network delay is no difference. */
+        /**
+         * Makes the call and compares the clocks. Any server time within the duration of the call
+         * is treated as equal, so that network delay does not appear as clock skew.
+         */
         static ServerAnswer of(String address, Callable<FindLeaderReply> call) throws Exception {
             long sentMs = System.currentTimeMillis();
             FindLeaderReply view = call.call();
@@ -103,7 +106,8 @@ final class ClusterChecks implements AutoCloseable {
                                     TIMEOUT_MS);
             Callable<ServerAnswer> work =
                     () -> {
-                        // The handshake would blur the comparison of the clocks.
+                        // Make a warm-up call, because the handshake would blur the comparison of
+                        // the clocks.
                         var _ = call.call();
                         return ServerAnswer.of(address, call);
                     };
@@ -122,7 +126,10 @@ final class ClusterChecks implements AutoCloseable {
         return answers;
     }
 
-    /** The answer of the newest leader, or else of any server. Null: none has answered. */
+    /**
+     * Returns the reply of the newest leader, or else of any server. Returns null if none has
+     * replied.
+     */
     private static @Nullable ServerAnswer best(List<ServerAnswer> answers) {
         return answers.stream()
                 .filter(each -> each.failure() == null)
@@ -177,7 +184,8 @@ final class ClusterChecks implements AutoCloseable {
         FindLeaderReply view = first == null ? FindLeaderReply.getDefaultInstance() : first.view();
         var names = new LinkedHashMap<String, String>();
         if (first != null && view.getGroup().isEmpty()) {
-            // A single server may listen on all addresses, so its own address is of no use.
+            // A single server may listen on all addresses, so the address that it reports is of no
+            // use.
             names.put(first.address(), view.getLeader());
         } else {
             for (MetadataMember member : view.getMembersList()) {
@@ -312,7 +320,8 @@ final class ClusterChecks implements AutoCloseable {
                 transport.connectToNode(node.getName(), node.getHost(), node.getPort(), 1);
         return new TimedProbe<>(
                 () -> {
-                    // Both calls change nothing, and no call of a node is open to all roles.
+                    // Neither call changes anything. Two are needed because no call of a node is
+                    // open to all roles.
                     if (credential.role() == Role.ADMIN) {
                         var request = DiagnoseRequest.getDefaultInstance();
                         var _ = client.callAndWait(Rpcs.DIAGNOSE, request, TIMEOUT_MS);

@@ -30,7 +30,7 @@ record Credential(String name, Role role, AdminConfig config, RpcConfig transpor
     private static final Set<String> SETTINGS =
             Set.of("metadata-host", "metadata-port", "ca", "cert", "key");
 
-    /** Takes the settings for connections from those of a configuration file. */
+    /** Extracts the connection settings from the settings of a configuration file. */
     static Credential of(String name, Role role, Path file, Map<String, String> settings) {
         var own = new HashMap<>(settings);
         if (role == Role.METADATA) {
@@ -62,7 +62,7 @@ record Credential(String name, Role role, AdminConfig config, RpcConfig transpor
         return "certificate " + name;
     }
 
-    /** Loads the files with the checks of a starting process, and throws as that would. */
+    /** Loads the files with the same checks and exceptions as a starting process. */
     TlsIdentity load() {
         return TlsFiles.load(config.ca(), config.cert(), config.key(), role);
     }
@@ -85,7 +85,7 @@ record Credential(String name, Role role, AdminConfig config, RpcConfig transpor
                     "Correct the clock if it is wrong. Otherwise " + renewal());
         }
         String detail = "%s, valid until %s".formatted(load().self().commonName(), end);
-        // A login is short, and is renewed only in its last days.
+        // A login certificate is short-lived, and is renewed only in its last days.
         boolean overdue =
                 role != Role.PERSON
                         && Duration.between(now, end).compareTo(ClusterHealth.CERTIFICATE) < 0;

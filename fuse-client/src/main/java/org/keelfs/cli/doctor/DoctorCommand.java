@@ -30,7 +30,11 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** The command {@code keelfs doctor}. It finds the roles of this host from its files. */
+/**
+ * The command {@code keelfs doctor}, which diagnoses the setup of a host and suggests a remedy for
+ * each problem. It infers the host's roles from its configuration files, and runs the {@link
+ * HostChecks} and {@link ClusterChecks} that apply.
+ */
 @Command(
         name = "doctor",
         footer = "%nExample: keelfs doctor TOKEN --node /disk1",
@@ -117,7 +121,10 @@ public final class DoctorCommand implements Callable<Integer> {
         return token.contains(":") ? LoginToken.decode(token).cluster() : JoinToken.decode(token);
     }
 
-    /** The configurations of this host. The administrator's is last, as its probes cost most. */
+    /**
+     * The configurations of this host, with their roles. The administrator's comes last, because
+     * its probes cost the most.
+     */
     private static Map<String, Role> roles(InstallPaths paths) throws IOException {
         var files = new ConfigFiles(paths);
         var roles = new LinkedHashMap<String, Role>();
@@ -165,7 +172,7 @@ public final class DoctorCommand implements Callable<Integer> {
         }
     }
 
-    /** Shows each certificate to the metadata servers, and calls all peers with one of them. */
+    /** Presents each certificate to the metadata servers, and calls all peers with one of them. */
     private void checkCluster() throws InterruptedException {
         var usable = new LinkedHashMap<ClusterChecks, Diagnostic>();
         try {

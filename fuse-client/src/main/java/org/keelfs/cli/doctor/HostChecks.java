@@ -63,9 +63,9 @@ final class HostChecks {
     }
 
     /**
-     * Starts the check of the file system that has this directory.
+     * Starts the check of the file system that contains this directory.
      *
-     * @param reserveBytes with no more free space than this, the owner cannot store anything
+     * @param reserveBytes the free space at or below which the owner cannot store anything
      */
     static TimedProbe<Diagnostic> space(String owner, Path directory, long reserveBytes) {
         String check = "space " + owner;
@@ -83,7 +83,7 @@ final class HostChecks {
                                 "Check the disk (dmesg), and the permissions of the directory"));
     }
 
-    /** Starts the check of a directory that {@code keelfs cluster join --node} is to get. */
+    /** Starts the check of a directory that is intended for {@code keelfs cluster join --node}. */
     static TimedProbe<Diagnostic> newDisk(Path directory) {
         String check = "space new node";
         return probe(

@@ -22,7 +22,7 @@ final class TimedProbe<T> {
     /**
      * Starts the work.
      *
-     * @param onFailure makes the result if the work throws, or does not end in time
+     * @param onFailure produces the result if the work throws or times out
      */
     TimedProbe(Callable<T> work, Function<Throwable, T> onFailure) {
         this.task = new FutureTask<>(work);

@@ -44,7 +44,7 @@ public final class AccessCommand {
         return right.equals("write");
     }
 
-    /** A change for one group. */
+    /** Base class of the commands that change one group's access to a tree. */
     abstract static class OnTree implements Callable<Integer> {
         @Mixin VolumeSession.Options options = new VolumeSession.Options();
 
@@ -57,7 +57,10 @@ public final class AccessCommand {
                 description = "A group or a user of the cluster, or a gid.")
         String group = "";
 
-        /** Returns the exit code. Paths that are refused do not stop the change of the others. */
+        /**
+         * Applies the change and returns the exit code. A path that is denied does not stop the
+         * change of the others.
+         */
         int change(TreeChange change) throws IOException {
             var refused = new LinkedHashSet<String>();
             path = options.locate(path);
@@ -141,7 +144,7 @@ public final class AccessCommand {
     /**
      * One line of {@code show}.
      *
-     * @param inherited whether the line is of the default ACL
+     * @param inherited whether the line comes from the default ACL
      */
     record ListedAccess(
             String kind,
@@ -174,7 +177,8 @@ public final class AccessCommand {
                 Acl inherited = new TreeAccess(session).defaultAcl(inode);
                 if (inherited != null) {
                     for (Acl.AclRight right : inherited.rights(inode.uid(), inode.gid())) {
-                        // A new file has owners of its own.
+                        // Omit the ids of the owner entries, because a new file has its own
+                        // owners.
                         lines.add(
                                 listed(
                                         session,

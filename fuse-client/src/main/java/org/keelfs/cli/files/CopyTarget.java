@@ -8,10 +8,10 @@ final class CopyTarget {
     private CopyTarget() {}
 
     /**
-     * Returns the one of the two arguments that is not empty.
+     * Returns whichever of the two arguments is not empty.
      *
-     * @param usage the message if both or none are given
-     * @throws CliException also if only a directory can have this path (POSIX, "Pathname
+     * @param usage the message if both or neither are given
+     * @throws CliException also if the path can only name a directory (POSIX, "Pathname
      *     Resolution")
      */
     static String of(String parameter, String option, String usage) {

@@ -13,10 +13,13 @@ import org.keelfs.client.pack.PackStep;
 import org.keelfs.client.pack.Packer;
 import org.keelfs.model.InodeId;
 
-/** Fills a new file with packed chunks, several at a time. No replica is ever written. */
+/**
+ * Writes a new file directly as erasure-coded chunks (packs), several at a time, so that no replica
+ * is ever written.
+ */
 record PackedUpload(VolumeSession session, Packer packer, PackOptions options) {
     /**
-     * @param onCopied gets the number of bytes so far
+     * @param onCopied receives the number of bytes copied so far
      */
     void copy(ReadableByteChannel from, InodeId inode, long handle, LongConsumer onCopied)
             throws IOException {
@@ -24,7 +27,7 @@ record PackedUpload(VolumeSession session, Packer packer, PackOptions options) {
         try (var workers = new PackWorkers(packer)) {
             var packed = new AtomicLong();
             var read = new AtomicLong();
-            // The bar shows what is stored: reading is several chunks ahead.
+            // The progress bar shows the bytes stored, because reading runs several chunks ahead.
             packer.observe(
                     step -> {
                         if (step == PackStep.DONE) {
@@ -54,7 +57,10 @@ record PackedUpload(VolumeSession session, Packer packer, PackOptions options) {
         }
     }
 
-    /** The server takes a pack only within the size that it knows. A quota refuses here. */
+    /**
+     * Extends the file first, because the server accepts a pack only within the file size that it
+     * knows. An exceeded quota fails here.
+     */
     private void extend(InodeId inode, long handle, long size) {
         var change = AttributeChange.ofSize(size, handle);
         var _ = session.fileSystem().setAttributes(session.call(), inode, change);

@@ -101,7 +101,10 @@ public final class PutCommand implements Callable<Integer> {
         return ExitCode.OK;
     }
 
-    /** The form of the pack rule by which the new file is cold at once. Null: replicas. */
+    /**
+     * Returns the options of the rule under which the new file is stored as erasure-coded chunks
+     * (packs) at once, or null if it is to be replicated.
+     */
     private @Nullable PackOptions formByRule(VolumeSession session) throws IOException {
         String path = PackRuleSet.normalize(name);
         PackRule rule = PackRuleSet.read(session).ruleFor(path);
@@ -119,7 +122,8 @@ public final class PutCommand implements Callable<Integer> {
         try (Packer packer = session.packer()) {
             packer.requireNodes(rule.code());
         } catch (FsException e) {
-            // A mount would store replicas too, and a writer may not change the rule.
+            // Fall back to replicas. A mount would store replicas too, and a user with the role
+            // writer may not change the rule.
             System.err.println(
                     "keelfs put: stores replicas, which `pack run` packs later: " + e.getMessage());
             return null;

@@ -30,7 +30,7 @@ final class TreeAccess {
     private final VolumeFiles paths;
     private final Call call;
 
-    /** The new list of an inode. */
+    /** Computes the new ACL of an inode. */
     private interface AclChange {
         Acl of(Acl before, Attributes inode);
     }
@@ -64,10 +64,10 @@ final class TreeAccess {
     }
 
     /**
-     * Gives a group these permissions. It may also search directories, and run what the owner may
-     * run.
+     * Gives a group these permissions. The group may also search directories, and execute what the
+     * owner may execute.
      *
-     * @param onRefused gets the path of each inode that the caller may not change or list
+     * @param onRefused receives the path of each inode that the caller may not change or list
      */
     void grant(String path, int gid, int permissions, Consumer<String> onRefused) {
         walk(
@@ -79,7 +79,7 @@ final class TreeAccess {
                 onRefused);
     }
 
-    /** Removes the entries of a group, or only their right to write. */
+    /** Removes the entries of a group, or only their write permission. */
     void revoke(String path, int gid, boolean onlyWrite, Consumer<String> onRefused) {
         walk(
                 path,

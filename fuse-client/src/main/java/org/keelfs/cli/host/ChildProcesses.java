@@ -13,11 +13,14 @@ import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 
 /**
- * Servers as children of this process, for containers and hosts without systemd. One that dies is
- * started again. All end with this process. Thread-safe.
+ * Runs servers as children of this process, for containers and hosts without systemd. A server that
+ * dies is restarted, and all are stopped when this process exits. Thread-safe.
  */
 public final class ChildProcesses implements Services {
-    /** Starting again does not help: wrong configuration, refused, or taken by another process. */
+    /**
+     * Exit codes for which a restart does not help: wrong configuration, refused, or in use by
+     * another process.
+     */
     private static final Set<Integer> FINAL_CODES =
             Set.of(ExitCode.USAGE, ExitCode.REFUSED, ExitCode.IN_USE);
 
@@ -132,7 +135,7 @@ public final class ChildProcesses implements Services {
             ending = true;
             left = List.copyOf(children);
         }
-        // The last heartbeat of a storage node needs the metadata server.
+        // Stop the nodes first, because their last heartbeat needs the metadata server.
         stop(left.stream().filter(child -> !child.server.isMetadataServer()).toList());
         stop(left.stream().filter(child -> child.server.isMetadataServer()).toList());
     }

@@ -46,19 +46,23 @@ import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 
 /**
- * Configuration files of the processes on this host. A file that exists is never written anew,
- * because an administrator may have changed it.
+ * Creates, finds and edits the configuration files of the processes on this host, along with their
+ * certificates and passwords. An existing configuration is never regenerated, because an
+ * administrator may have changed it.
  *
- * @param paths where they are
+ * @param paths the location of the files
  */
 public record ConfigFiles(InstallPaths paths) {
     /** Port of the metadata server, unless another one is asked for. */
     public static final int METADATA_PORT = 7440;
 
-    /** For each new server. The default is true, for the configurations of release 0.1.0. */
+    /**
+     * Written into the configuration of each new server. The setting defaults to true, for the
+     * configurations of release 0.1.0.
+     */
     public static final String NO_QUIC = "quic: false";
 
-    /** Storage nodes get the free ports from here on. */
+    /** Storage nodes get the first free ports from this one on. */
     private static final int NODE_PORT = 7450;
 
     private static final int CONNECT_MS = 500;
@@ -118,7 +122,10 @@ public record ConfigFiles(InstallPaths paths) {
         }
     }
 
-    /** A setting of a configuration file. Empty: the file or the setting is missing. */
+    /**
+     * Returns a setting of a configuration file, or an empty string if the file or the setting is
+     * missing.
+     */
     public static String setting(Path file, String key) {
         return Files.exists(file) ? ConfigFile.read(file).getOrDefault(key, "") : "";
     }
@@ -131,7 +138,7 @@ public record ConfigFiles(InstallPaths paths) {
     }
 
     /**
-     * Lets the process of a configuration find the cluster at another address.
+     * Points a configuration at another address of the cluster.
      *
      * @param members replaces its list of metadata servers
      */
@@ -157,7 +164,7 @@ public record ConfigFiles(InstallPaths paths) {
                 real,
                 text.getBytes(StandardCharsets.UTF_8),
                 PosixFilePermissions.toString(before.permissions()));
-        // The server of a configuration with a secret reads it through its group.
+        // Preserve the group, through which a server reads a configuration that contains a secret.
         var view = Files.getFileAttributeView(real, PosixFileAttributeView.class);
         if (!view.readAttributes().group().equals(before.group())) {
             view.setGroup(before.group());
@@ -167,7 +174,7 @@ public record ConfigFiles(InstallPaths paths) {
     private static String withSetting(String text, String key, String value) throws IOException {
         String changed = text.stripTrailing() + "\n" + key + ": " + value + "\n";
         try (JsonParser parser = new YAMLFactory().createParser(text)) {
-            // If the key comes twice, the last value counts, as in ConfigFile.
+            // If the key appears twice, the last value applies, as in ConfigFile.
             for (JsonToken token = parser.nextToken(); token != null; token = parser.nextToken()) {
                 if (token.isScalarValue() && key.equals(parser.currentName())) {
                     changed =
@@ -225,10 +232,10 @@ public record ConfigFiles(InstallPaths paths) {
     /**
      * Configures a storage node.
      *
-     * @param number of the node on this host, from 1
-     * @param name in its certificate, and of the certificate's file
-     * @param host address of this host, for others
-     * @param rack empty: the default
+     * @param number the node's number on this host, from 1
+     * @param name the name in its certificate, which also names the certificate's file
+     * @param host the address at which others reach this host
+     * @param rack the node's rack, or empty for the default
      */
     public void node(int number, String name, Path disk, String host, String rack, Metadata server)
             throws IOException {
@@ -274,7 +281,7 @@ public record ConfigFiles(InstallPaths paths) {
         }
     }
 
-    /** Whether a program takes connections there. */
+    /** Whether a program accepts connections at this address. */
     public static boolean isTaken(String host, int port) {
         try (var socket = new Socket()) {
             socket.connect(new InetSocketAddress(host, port), CONNECT_MS);
@@ -285,8 +292,8 @@ public record ConfigFiles(InstallPaths paths) {
     }
 
     /**
-     * Not the disk itself: it may have a directory lost+found, and a disk that is not mounted must
-     * not look like an empty store.
+     * Returns the store directory on a disk. It is a subdirectory, because the disk itself may
+     * contain lost+found, and because an unmounted disk must not look like an empty store.
      */
     public static Path storeOn(Path disk) {
         return disk.toAbsolutePath().normalize().resolve("keelfs");
@@ -298,7 +305,7 @@ public record ConfigFiles(InstallPaths paths) {
             return "metadata-host: " + quoted(host) + "\nmetadata-port: " + port;
         }
 
-        /** The same as an argument of {@link #change}. */
+        /** Returns the address as settings for {@link #change}. */
         public Map<String, String> settings() {
             return Map.of("metadata-host", quoted(host), "metadata-port", Integer.toString(port));
         }
@@ -307,8 +314,8 @@ public record ConfigFiles(InstallPaths paths) {
     /**
      * Configures a mount, or with the name {@code client} all mounts of this host.
      *
-     * @param certificate its name
-     * @param more settings, one in each line
+     * @param certificate the name of its certificate
+     * @param more further settings, one per line
      */
     public void client(String name, String volume, String certificate, Metadata server, String more)
             throws IOException {
@@ -336,8 +343,8 @@ public record ConfigFiles(InstallPaths paths) {
     }
 
     /**
-     * Keeps the password of a volume where {@link SecretFile#passwordOf} finds it. An earlier
-     * password stays beside its file.
+     * Stores the password of a volume where {@link SecretFile#passwordOf} finds it. An earlier
+     * password is kept next to its file.
      */
     public void password(String volume, byte[] password) throws IOException {
         String configured = setting(paths.client(), "volume");
@@ -351,8 +358,8 @@ public record ConfigFiles(InstallPaths paths) {
     }
 
     /**
-     * Gives a process the certificate that {@link #keep} has stored under this name, together with
-     * all other processes of this host that had the same certificate as it.
+     * Switches a process to the certificate that {@link #keep} has stored under this name, along
+     * with all other processes of this host that shared its old certificate.
      *
      * @param more further settings, as for {@link #change}
      */
@@ -368,11 +375,11 @@ public record ConfigFiles(InstallPaths paths) {
                 change(other, settings);
             }
         }
-        // This one is last, so that a repetition after an interruption finds it unchanged.
+        // Change this file last, so that a retry after an interruption finds it unchanged.
         change(config, settings);
     }
 
-    /** Whether a configuration has a certificate of an authority that this one has replaced. */
+    /** Whether a configuration's certificate was issued by a CA that the given CA has replaced. */
     public static boolean isOutdated(Path config, X509Certificate authority) throws IOException {
         Path file = Path.of(setting(config, "cert"));
         return Files.isRegularFile(file)
@@ -392,10 +399,11 @@ public record ConfigFiles(InstallPaths paths) {
     }
 
     /**
-     * Writes a key, its certificate and that of the authority. Storage nodes have a directory of
+     * Writes a key, its certificate and the CA's certificate. Storage nodes have a directory of
      * their own. Returns the name in the certificate.
      *
-     * @param members the {@link MemberList} for the certificate's process; empty: none
+     * @param members the {@link MemberList} for the certificate's process; if it is empty, none is
+     *     written
      */
     public String keep(TlsIdentity identity, List<MetadataMember> members) throws IOException {
         PeerIdentity holder = identity.self();
@@ -428,7 +436,7 @@ public record ConfigFiles(InstallPaths paths) {
         return expired;
     }
 
-    /** Allows one `cluster create` or `join` at a time. Closing the file ends the lock. */
+    /** Allows one `cluster create` or `join` at a time. Closing the file releases the lock. */
     public FileChannel lock() throws IOException {
         FileChannel file =
                 FileChannel.open(
@@ -443,9 +451,9 @@ public record ConfigFiles(InstallPaths paths) {
         return file;
     }
 
-    /** A text of YAML in quotes. */
+    /** Returns the value as a quoted YAML string. */
     public static String quoted(Object value) {
-        // YAML has the escapes of JSON.
+        // YAML accepts the escapes of JSON.
         return '"'
                 + new String(JsonStringEncoder.getInstance().quoteAsString(value.toString()))
                 + '"';

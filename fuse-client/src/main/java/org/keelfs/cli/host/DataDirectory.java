@@ -17,8 +17,9 @@ import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 
 /**
- * The data-dir of a stopped server, while a command changes it. The lock of the server is held
- * until {@link #close}. Used by one thread.
+ * The data directory of a stopped server, locked so that a command such as a restore can replace
+ * its database. The server's own lock is held until {@link #close}, so that the server cannot start
+ * in between. Used by one thread.
  */
 public final class DataDirectory implements AutoCloseable {
     /** A complete database that is about to replace the present one. */
@@ -53,7 +54,10 @@ public final class DataDirectory implements AutoCloseable {
         return new DataDirectory(path, file);
     }
 
-    /** The present time for the name of a copy of a database. Such names sort by their times. */
+    /**
+     * Returns the current time, formatted for the name of a database copy. Such names sort
+     * chronologically.
+     */
     public static String now() {
         return TIME.format(Instant.now());
     }
@@ -84,7 +88,8 @@ public final class DataDirectory implements AutoCloseable {
 
     /**
      * Moves the database and the Raft log into a new subdirectory, and returns that. The database
-     * goes first: without its Raft log it would start as that of a single server.
+     * is moved first, because without its Raft log it would start as the database of a single
+     * server.
      *
      * @param time becomes part of the subdirectory's name
      */

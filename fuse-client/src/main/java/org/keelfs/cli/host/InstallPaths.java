@@ -5,15 +5,15 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.config.SecretFile;
 
 /**
- * Where the files of a cluster are on this host. {@code scripts/up} and {@code --dir} keep them in
- * one directory. The installed package has them where Debian wants them.
+ * The locations of a cluster's files on this host. {@code scripts/up} and {@code --dir} keep them
+ * all under one directory, whereas the installed package follows Debian's layout.
  *
  * @param conf configuration files
  * @param pki certificates and keys
- * @param nodePki certificates and keys of storage nodes, which may not read the others
- * @param secret passwords of volumes
- * @param data stores, and the identities of mounts
- * @param log of processes that run without systemd
+ * @param nodePki certificates and keys of storage nodes, which must not be able to read the others
+ * @param secret volume passwords
+ * @param data data stores, and the identities of mounts
+ * @param log logs of processes that run without systemd
  */
 public record InstallPaths(Path conf, Path pki, Path nodePki, Path secret, Path data, Path log) {
     private static final Path ETC = Path.of("/etc/keelfs");
@@ -23,8 +23,8 @@ public record InstallPaths(Path conf, Path pki, Path nodePki, Path secret, Path 
     private static final boolean INSTALLED = Boolean.getBoolean("keelfs.installed");
 
     /**
-     * @param dir the directory that has everything; null: the paths of the package, or {@code run}
-     *     in a checkout
+     * @param dir the directory that contains all files, or null for the default: the package's
+     *     paths if Keelfs is installed, or {@code run} in a source checkout
      */
     public static InstallPaths of(@Nullable Path dir) {
         if (dir == null && INSTALLED) {
@@ -61,7 +61,7 @@ public record InstallPaths(Path conf, Path pki, Path nodePki, Path secret, Path 
         return config("client");
     }
 
-    /** Password of the volume that these files name. */
+    /** The password file of the volume that the configuration files refer to. */
     public Path password() {
         return secret.resolve(SecretFile.FIRST_PASSWORD);
     }
@@ -71,7 +71,10 @@ public record InstallPaths(Path conf, Path pki, Path nodePki, Path secret, Path 
         return secret.resolve("backup.key");
     }
 
-    /** The options of {@code keelfs coord}. Only its directories have this file. */
+    /**
+     * The options of {@code keelfs coord}. This file exists only in directories used by that
+     * command.
+     */
     public Path coord() {
         return config("coord");
     }

@@ -28,9 +28,9 @@ import org.keelfs.wire.proto.MetadataProto.JoinRequest;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 
 /**
- * Brings the request of a host that joins, or of a login, to the leading metadata server. A
- * repeated request gets the same certificates, so the request is sent again after every failure.
- * Not thread-safe.
+ * Sends a join or login request to the leader of the metadata servers, trying each known server in
+ * turn. The request is retried after every failure, which is safe because a repeated request yields
+ * the same certificates. Not thread-safe.
  */
 public final class JoinClient {
     private static final int TIMEOUT_MS = 10_000;
@@ -45,14 +45,17 @@ public final class JoinClient {
 
     private final JoinToken token;
 
-    /** A server may have the request, or has asked for patience. */
+    /**
+     * Whether any server has been reached. If so, it may have received the request or asked for a
+     * retry, so it is worth trying again.
+     */
     private boolean reached;
 
     /**
-     * The leader's answer.
+     * The leader's reply to an accepted request.
      *
-     * @param leaderHost as this host reaches the leader
-     * @param ownAddress of this host, as the leader sees it
+     * @param leaderHost the address at which this host reaches the leader
+     * @param ownAddress the address of this host, as the leader sees it
      */
     public record Admitted(JoinReply reply, String leaderHost, String ownAddress) {
         /** The leader's port for mounts, nodes and commands. */
@@ -69,7 +72,10 @@ public final class JoinClient {
         this.servers = new LinkedHashSet<>(token.servers());
     }
 
-    /** Throws a {@link CliException} when the leader refuses, or when no leader answers. */
+    /**
+     * Sends the request and returns the reply. Throws a {@link CliException} if the leader refuses
+     * it, or if no leader responds.
+     */
     public Admitted ask(JoinRequest request) throws IOException, InterruptedException {
         long deadlineNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(PATIENCE_SECONDS);
         while (true) {
@@ -89,10 +95,10 @@ public final class JoinClient {
     }
 
     /**
-     * The metadata servers, as the first server of the token that answers knows them. Needs no
-     * leader, and does not use the token up.
+     * Returns the metadata servers, as reported by the first of the token's servers that responds.
+     * This needs no leader, and does not consume the token.
      *
-     * @throws CliException when no server answers
+     * @throws CliException if no server responds
      */
     public List<MetadataMember> members() {
         var outcomes = new ArrayList<String>();
@@ -118,9 +124,9 @@ public final class JoinClient {
     }
 
     /**
-     * The certificate of the token's authority. Does not use the token up.
+     * Fetches the certificate of the CA that the token identifies. This does not consume the token.
      *
-     * @throws CliException when no server answers
+     * @throws CliException if no server responds
      */
     public X509Certificate authority() {
         var outcomes = new ArrayList<String>();
@@ -137,7 +143,10 @@ public final class JoinClient {
         throw new CliException(ExitCode.UNREACHABLE, String.join("; ", outcomes));
     }
 
-    /** Asks each server once. Null: no server leads, and {@code outcomes} has the reasons. */
+    /**
+     * Tries each server once. Returns null if none of them is the leader, in which case {@code
+     * outcomes} has the reason for each server.
+     */
     private @Nullable Admitted askEach(
             JoinRequest request, Map<InetSocketAddress, String> outcomes) {
         while (true) {
@@ -172,7 +181,10 @@ public final class JoinClient {
         }
     }
 
-    /** The leader may have joined after the token was made. */
+    /**
+     * Puts the reported leader first in the list of servers. It may be missing from the token,
+     * because it may have joined after the token was created.
+     */
     private void learn(FindLeaderReply group) {
         if (group.getMembersCount() > 1) {
             leaderOf(group)
@@ -192,7 +204,7 @@ public final class JoinClient {
                 .findAny();
     }
 
-    /** A certificate of a reply. */
+    /** Parses a certificate contained in a reply. */
     public static X509Certificate certificate(ByteString encoded) throws IOException {
         try {
             return TlsIdentity.certificateOf(encoded.toByteArray());

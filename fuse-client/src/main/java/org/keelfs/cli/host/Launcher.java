@@ -6,7 +6,7 @@ import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.process.Daemon;
 
-/** How processes of Keelfs are started, and recognized in the list of processes. */
+/** Defines how Keelfs processes are started, and how they are recognized in the process list. */
 public final class Launcher {
     /** The script that starts this program. */
     public static final String SCRIPT = System.getProperty("keelfs.launcher", "keelfs");

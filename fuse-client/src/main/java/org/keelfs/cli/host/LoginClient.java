@@ -24,24 +24,29 @@ import org.keelfs.wire.proto.MetadataProto.RecoveryCopy;
 import org.keelfs.wire.proto.PeopleProto.WalletValue;
 
 /**
- * The calls of a person to the join port. Only proofs and the encrypted wallet leave this process.
+ * Makes a user's requests to the join port of the metadata servers: logging in, and reading or
+ * replacing the wallet, which holds the user's volume secrets. The wallet is encrypted and
+ * decrypted here, so that only proofs of a secret and the encrypted wallet leave this process.
  *
- * @param token names the user and the cluster
+ * @param token identifies the user and the cluster
  */
 public record LoginClient(LoginToken token) {
-    /** A wallet as it was read, the secret that has opened it, and the authority of its cluster. */
+    /**
+     * A wallet as fetched from the server, with the secret that decrypted it and the CA certificate
+     * of its cluster.
+     */
     public record OpenWallet(
             LoginSecret secret,
             ByteString encrypted,
             WalletValue content,
             X509Certificate authority) {}
 
-    /** The secret of her password. */
+    /** Derives the login secret from the user's password. */
     public LoginSecret secretOf(byte[] password) {
         return LoginSecret.ofPassword(password, token.cluster().authority(), token.user());
     }
 
-    /** Fetches her wallet. */
+    /** Fetches and decrypts the user's wallet. */
     public OpenWallet open(LoginSecret password) throws IOException, InterruptedException {
         JoinReply reply = ask(request(password)).reply();
         ByteString encrypted = reply.getWallet();
@@ -52,12 +57,14 @@ public record LoginClient(LoginToken token) {
                 JoinClient.certificate(reply.getAuthority()));
     }
 
-    /** Asks for her password, and fetches her wallet. */
+    /** Prompts for the user's password or reads it from a file, and fetches the wallet. */
     public OpenWallet open(@Nullable Path passwordFile) throws IOException, InterruptedException {
         return open(secretOf(SecretInput.read(passwordFile, "password of " + token.user())));
     }
 
-    /** Fetches the wallet that an administrator has made with her token. */
+    /**
+     * Fetches the initial wallet, which an administrator created together with the user's token.
+     */
     public OpenWallet openWithToken() throws IOException, InterruptedException {
         var secret = new LoginSecret(token.cluster().secret());
         JoinReply reply = ask(request(secret)).reply();
@@ -69,7 +76,7 @@ public record LoginClient(LoginToken token) {
                 JoinClient.certificate(reply.getAuthority()));
     }
 
-    /** Fetches the secrets that a recovery code opens. Throws if there are none. */
+    /** Fetches the secrets that a recovery code unlocks. Throws if there are none. */
     public WalletValue recovered(OpenWallet present, OneTimeSecret code)
             throws IOException, InterruptedException {
         var asking = request(present.secret());
@@ -83,13 +90,19 @@ public record LoginClient(LoginToken token) {
         return WalletValue.parseFrom(code.decrypt(copy.toByteArray()));
     }
 
-    /** Replaces her wallet, and her password with that of {@code next}. */
+    /**
+     * Replaces the user's wallet, and changes the password to the one that {@code next} was derived
+     * from.
+     */
     public void replace(OpenWallet old, LoginSecret next, WalletValue content)
             throws IOException, InterruptedException {
         var _ = ask(request(old.secret()).mergeLogin(change(old, next, content)));
     }
 
-    /** The same, and ends all her logins. This device gets a new one. */
+    /**
+     * Replaces the user's wallet and password, and revokes all of the user's logins. This device
+     * gets a new login.
+     */
     public void replaceAndLogIn(
             OpenWallet old, LoginSecret next, WalletValue content, LoginFiles files)
             throws IOException, InterruptedException {
@@ -104,13 +117,13 @@ public record LoginClient(LoginToken token) {
                         files);
     }
 
-    /** Logs in with her password, and returns her wallet. */
+    /** Logs in with the user's password, and returns the wallet. */
     public OpenWallet logIn(LoginSecret password, LoginFiles files)
             throws IOException, InterruptedException {
         return logIn(request(password), password, files);
     }
 
-    /** Sets her first password, and logs in. */
+    /** Sets the user's first password, and logs in. */
     public void logIn(
             OpenWallet ofToken, LoginSecret password, WalletValue content, LoginFiles files)
             throws IOException, InterruptedException {
@@ -138,7 +151,10 @@ public record LoginClient(LoginToken token) {
         return new OpenWallet(password, reply.getWallet(), wallet, identity.authority());
     }
 
-    /** Servers may have joined since the token was made. */
+    /**
+     * Returns the address to save for the next login. It uses the current member list, because
+     * servers may have joined since the token was created.
+     */
     private LoginToken address(FindLeaderReply group) {
         List<MetadataMember> open =
                 group.getMembersList().stream().filter(each -> each.getJoinPort() != 0).toList();

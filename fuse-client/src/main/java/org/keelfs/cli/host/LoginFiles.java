@@ -29,12 +29,12 @@ import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
 import org.keelfs.wire.proto.PeopleProto.WalletValue;
 
 /**
- * What a login keeps on this device, for the user of this process only.
+ * The files that a login stores on this device, accessible only to the user who runs this process.
  *
  * <pre>
  * login.yaml     the address for the next login, and that of the metadata server
  * ca.crt, user.crt, user.key
- * volumes/NAME   the secret that opens her key slot of this volume
+ * volumes/NAME   the secret that opens the user's key slot of this volume
  * private/       the newest keys that this device has seen of each private volume
  * mounts/        identities of mounts
  * </pre>
@@ -60,7 +60,7 @@ public record LoginFiles(Path directory) {
         return directory.resolve("user.key");
     }
 
-    /** The parent of the state directories of her mounts. */
+    /** The parent of the state directories of the user's mounts. */
     public Path mounts() {
         return directory.resolve("mounts");
     }
@@ -83,7 +83,10 @@ public record LoginFiles(Path directory) {
         return Files.exists(cert());
     }
 
-    /** The end of the login. Throws if there is no login, or if it has ended. */
+    /**
+     * Returns the time at which the login expires. Throws if there is no login, or if it has
+     * expired.
+     */
     public Instant validUntil() throws IOException {
         if (!isLoggedIn()) {
             throw new CliException(ExitCode.REFUSED, "you are not logged in: run `keelfs login`");
@@ -95,7 +98,7 @@ public record LoginFiles(Path directory) {
         return end;
     }
 
-    /** The user and the cluster of the last login. They outlive a logout. */
+    /** Returns the user and the cluster of the last login. They are retained after a logout. */
     public LoginToken address() {
         String address = ConfigFiles.setting(settings(), "address");
         if (address.isEmpty()) {
@@ -111,7 +114,7 @@ public record LoginFiles(Path directory) {
                 Integer.parseInt(ConfigFiles.setting(settings(), "metadata-port")));
     }
 
-    /** The volumes whose secrets are here, by name. */
+    /** Returns the sorted names of the volumes whose secrets are stored on this device. */
     public List<String> volumes() throws IOException {
         if (!Files.isDirectory(secrets())) {
             return List.of();
@@ -128,15 +131,16 @@ public record LoginFiles(Path directory) {
         }
     }
 
-    /** The secret of a private volume. Null: this device has none. */
+    /** Returns the secret of a private volume, or null if this device does not have it. */
     public @Nullable SlotSecret privateSecret(String volume) throws IOException {
         Path file = secret(volume);
         return Files.isRegularFile(file) ? SlotSecret.parse(Files.readString(file)) : null;
     }
 
     /**
-     * The secrets of private volumes, if the last login here was that of this user in this cluster.
-     * The cluster may have got a new authority since, which has the same subject.
+     * Returns the stored secrets of private volumes, provided that the last login on this device
+     * was by the same user in the same cluster. Clusters are compared by the subject of their CA,
+     * because the CA may have been replaced since then and a new CA keeps the subject.
      */
     public Map<String, SlotSecret> privateSecrets(String user, X509Certificate authority)
             throws IOException {
@@ -157,18 +161,21 @@ public record LoginFiles(Path directory) {
         return found;
     }
 
-    /** This device's record of a private volume. */
+    /** This device's record of the newest keys that it has seen for a private volume. */
     public SeenKeys seen(String volume) {
         return SeenKeys.beside(cert(), volume);
     }
 
-    /** Makes the directory. A login calls this before it uses its token up. */
+    /** Creates the directory. A login calls this before it consumes its token. */
     public void prepare() throws IOException {
         Files.createDirectories(directory);
         Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwx------"));
     }
 
-    /** Replaces the login. The certificate comes last: it marks the login as complete. */
+    /**
+     * Replaces the stored login. The certificate is written last, because its presence marks the
+     * login as complete.
+     */
     void keep(
             LoginToken address,
             JoinClient.Admitted admitted,
@@ -176,7 +183,8 @@ public record LoginFiles(Path directory) {
             WalletValue wallet)
             throws IOException {
         Files.deleteIfExists(cert());
-        // After a reset of her password, this device may have the last secret of a private volume.
+        // Keep the secrets of private volumes, because after a password reset this device may have
+        // the only remaining copy.
         Set<String> kept = privateSecrets(address.user(), identity.authority()).keySet();
         for (String volume : volumes()) {
             if (!kept.contains(volume)) {

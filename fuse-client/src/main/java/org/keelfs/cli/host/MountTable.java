@@ -14,8 +14,8 @@ import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 
 /**
- * Reads which file systems are mounted. Never touches the mounts: one that hangs would block this
- * process.
+ * Finds mounted file systems, and the processes that serve them, by reading proc(5). It never
+ * accesses the mounts themselves, because a hung mount would block this process.
  */
 public final class MountTable {
     private static final Path SELF = Path.of("/proc/self");
@@ -23,8 +23,8 @@ public final class MountTable {
     private MountTable() {}
 
     /**
-     * The mount point that a user names. Resolves only the parent: the mount point itself may be a
-     * mount that hangs.
+     * Returns the absolute path of a mount point that a user specified. Only the parent is
+     * resolved, because the mount point itself may be a hung mount.
      */
     public static Path pointAt(Path directory) throws IOException {
         Path named = directory.toAbsolutePath().normalize();
@@ -35,8 +35,8 @@ public final class MountTable {
     }
 
     /**
-     * Type of the file system mounted on exactly this path. With several, the topmost. The trigger
-     * of an automounter does not count, because it is there to be mounted over.
+     * Returns the type of the file system mounted on exactly this path, or of the topmost one if
+     * there are several. An automounter's trigger is ignored, because it exists to be mounted over.
      */
     public static Optional<String> typeAt(Path path) throws IOException {
         return typeAt(path, mountinfo(SELF));
@@ -58,9 +58,10 @@ public final class MountTable {
     }
 
     /**
-     * The mount of Keelfs that a path belongs to. Links in the path are not followed.
+     * Returns the mount point of the Keelfs mount that contains a path. Symbolic links in the path
+     * are not followed.
      *
-     * @throws CliException when there is none
+     * @throws CliException if there is none
      */
     public static Path mountOf(Path path) throws IOException {
         List<String> mountinfo = mountinfo(SELF);
@@ -79,7 +80,10 @@ public final class MountTable {
      */
     public record VolumeMount(Path point, String volume, Path root) {}
 
-    /** The mount that has an absolute, normalized path. Null if it is another file system. */
+    /**
+     * Returns the mount that contains an absolute, normalized path, or null if the path is on a
+     * file system other than Keelfs.
+     */
     public static @Nullable VolumeMount volumeAt(Path path) throws IOException {
         VolumeMount found = null;
         Path deepest = Path.of("/");
@@ -97,7 +101,10 @@ public final class MountTable {
         return found;
     }
 
-    /** The kernel writes space, tab, line end and backslash as three octal digits. */
+    /**
+     * Decodes a field of mountinfo, in which the kernel escapes space, tab, newline and backslash
+     * as three octal digits.
+     */
     private static String unescape(String field) {
         return field.replace("\\040", " ")
                 .replace("\\011", "\t")
@@ -106,8 +113,8 @@ public final class MountTable {
     }
 
     /**
-     * The process that serves a mount, found by its command line. A process that has a successor
-     * does not count.
+     * Finds the process that serves a mount by its command line. A process that a newer one has
+     * taken over from is ignored.
      */
     public static Optional<ProcessHandle> processOf(Path mountPoint) {
         return ProcessHandle.allProcesses()
@@ -121,8 +128,9 @@ public final class MountTable {
     }
 
     /**
-     * Whether the process of a mount was killed, and cannot exit because a thread waits in the
-     * kernel. Only that thread still has the command line.
+     * Returns whether the process of a mount was killed but cannot exit, because one of its threads
+     * is blocked in the kernel. In that state, only the blocked thread still shows the command
+     * line.
      */
     public static boolean hasZombie(Path mountPoint) {
         return processOf(mountPoint).isEmpty()
@@ -161,20 +169,23 @@ public final class MountTable {
     }
 
     /**
-     * A place at which a process sees a file system.
+     * A mount point at which some process sees a file system.
      *
-     * @param point in the mount namespace of the process
+     * @param point the path in the mount namespace of that process
      */
     public record Holder(long pid, Path point) {
-        /** The same place for this process, if it may inspect the other one. */
+        /**
+         * The path by which this process reaches the mount point, provided that it may inspect the
+         * other process.
+         */
         public Path path() {
             return Path.of("/proc/" + pid + "/root" + point);
         }
     }
 
     /**
-     * The mounts of a file system in all mount namespaces with a visible process. Each is named
-     * once.
+     * Lists the mounts of a file system in all mount namespaces that have a visible process. Each
+     * mount is listed once.
      *
      * @param device as "major:minor"
      */
@@ -196,11 +207,14 @@ public final class MountTable {
         try {
             return mountinfo(procOf(process));
         } catch (IOException _) {
-            return List.of(); // The process has ended.
+            return List.of(); // The process has exited.
         }
     }
 
-    /** A mount point need not be UTF-8, and may have a carriage return. */
+    /**
+     * Reads the mountinfo lines of a process. It decodes leniently and splits only at newlines,
+     * because a mount point need not be UTF-8 and may contain a carriage return.
+     */
     private static List<String> mountinfo(Path proc) throws IOException {
         return Stream.of(
                         new String(
@@ -211,7 +225,10 @@ public final class MountTable {
                 .toList();
     }
 
-    /** Whether this is the type of a mount of Keelfs. The option syncfs gives it the second one. */
+    /**
+     * Returns whether this file system type belongs to Keelfs. A mount with the option syncfs has
+     * the type {@code fuseblk.keelfs}.
+     */
     public static boolean isKeelfs(String type) {
         return type.equals("fuse.keelfs") || type.equals("fuseblk.keelfs");
     }
@@ -239,12 +256,15 @@ public final class MountTable {
         }
     }
 
-    /** The command line of the process with this directory in proc(5), or nothing. */
+    /**
+     * Returns the command line of a process, given its directory in proc(5), or an empty list if it
+     * cannot be read.
+     */
     public static List<String> arguments(Path proc) {
         try {
             return List.of(Files.readString(proc.resolve("cmdline")).split("\0"));
         } catch (IOException _) {
-            // The process has ended or belongs to another user.
+            // The process has exited or belongs to another user.
             return List.of();
         }
     }

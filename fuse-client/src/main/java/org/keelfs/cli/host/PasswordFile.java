@@ -20,19 +20,19 @@ import org.keelfs.crypto.GeneratedPassword;
 public final class PasswordFile {
     private PasswordFile() {}
 
-    /** The file of KEELFS_PASSWORD_FILE, or else that of the installation. */
+    /** Returns the file named by KEELFS_PASSWORD_FILE, or else the installation's password file. */
     public static Path defaultFile(InstallPaths paths) {
         return Objects.requireNonNullElse(ofEnvironment(), paths.password());
     }
 
-    /** The file of KEELFS_PASSWORD_FILE, or null. */
+    /** Returns the file named by KEELFS_PASSWORD_FILE, or null if the variable is not set. */
     public static @Nullable Path ofEnvironment() {
         return System.getenv("KEELFS_PASSWORD_FILE") instanceof String named
                 ? Path.of(named)
                 : null;
     }
 
-    /** Writes a new password, durably. A file that exists stays. */
+    /** Generates a password and writes it durably, unless the file already exists. */
     public static void generateIfMissing(Path file) throws IOException {
         if (!Files.exists(file)) {
             byte[] line = (GeneratedPassword.random() + "\n").getBytes(StandardCharsets.US_ASCII);

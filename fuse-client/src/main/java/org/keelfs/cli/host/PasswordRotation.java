@@ -24,15 +24,16 @@ import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 
 /**
- * Replaces the password in a file. The new password waits in FILE.next until the server has it, and
- * the old one stays in FILE.until-TIME. No password is ever overwritten. Used by one thread, and by
- * one process at a time.
+ * Replaces the password in a file in such a way that an interrupted command cannot lose a password.
+ * The new password is kept in FILE.next until the server has accepted it, and the old one is
+ * archived as FILE.until-TIME, so no password is ever overwritten. Used by one thread, and by one
+ * process at a time.
  */
 public final class PasswordRotation implements AutoCloseable {
-    /** The minimum of NIST SP 800-63B for a password that a person chooses. */
+    /** The minimum length that NIST SP 800-63B sets for a user-chosen password. */
     private static final int BYTES_MIN = 8;
 
-    /** An invitation carries the password encrypted, in 4 KiB. */
+    /** The encrypted password must fit into the 4 KiB that an invitation has for it. */
     private static final int BYTES_MAX = 4_000;
 
     private static final DateTimeFormatter TIME =
@@ -45,7 +46,8 @@ public final class PasswordRotation implements AutoCloseable {
     private final FileChannel lock;
 
     /**
-     * @param given exists; a symbolic link stays, and its target is replaced
+     * @param given the password file, which must exist. If it is a symbolic link, the link is kept
+     *     and its target is replaced
      */
     public PasswordRotation(Path given) throws IOException {
         file = given.toRealPath();
@@ -65,13 +67,14 @@ public final class PasswordRotation implements AutoCloseable {
         return file.resolveSibling(file.getFileName() + suffix);
     }
 
-    /** The file of the new password. An interrupted run may have left it. */
+    /** The file that holds the new password. It may be left over from an interrupted run. */
     public Path next() {
         return beside(".next");
     }
 
     /**
-     * Puts the new password in the place of the old one. Returns the file that keeps the old one.
+     * Replaces the old password with the new one. Returns the file in which the old one is
+     * archived.
      */
     public Path finish() throws IOException {
         Path kept = Files.createLink(unusedArchive(), file);
@@ -83,8 +86,8 @@ public final class PasswordRotation implements AutoCloseable {
     }
 
     /**
-     * Makes a file hold this password. Returns the file that keeps its earlier password, or null if
-     * it had none or the same one.
+     * Stores a password in a file. Returns the file in which the previous password is archived, or
+     * null if there was none or it was the same.
      */
     @CanIgnoreReturnValue
     public static @Nullable Path install(Path file, byte[] password) throws IOException {
@@ -97,7 +100,8 @@ public final class PasswordRotation implements AutoCloseable {
         }
         try (var rotation = new PasswordRotation(file)) {
             if (Files.exists(rotation.next())) {
-                // The server may have got this password from a command that was interrupted.
+                // Archive this password too, because an interrupted command may have sent it to
+                // the server.
                 Files.move(rotation.next(), rotation.unusedArchive());
             }
             AtomicFile.write(rotation.next(), password, "rw-------");
@@ -105,14 +109,14 @@ public final class PasswordRotation implements AutoCloseable {
         }
     }
 
-    /** Whether a file has this password, apart from the end of its line. */
+    /** Returns whether a file contains this password, ignoring the line ending. */
     static boolean holds(Path file, byte[] password) throws IOException {
         return new String(Files.readAllBytes(file), StandardCharsets.UTF_8)
                 .strip()
                 .equals(new String(password, StandardCharsets.UTF_8).strip());
     }
 
-    /** The files with the passwords that a file had before. */
+    /** Returns the archived earlier passwords of a password file, as a list of files. */
     public static List<Path> earlier(Path given) throws IOException {
         Path file = given.toRealPath();
         String prefix = file.getFileName() + ARCHIVE;
@@ -131,8 +135,8 @@ public final class PasswordRotation implements AutoCloseable {
     }
 
     /**
-     * Makes a file with a generated password, and returns the password. If another process was
-     * faster, its password counts.
+     * Creates a file with a generated password, and returns the password. If another process
+     * creates the file first, that process's password is returned.
      */
     public static byte[] generate(Path file) throws IOException {
         Path directory = file.resolveSibling("");
@@ -147,7 +151,7 @@ public final class PasswordRotation implements AutoCloseable {
         try {
             Files.createLink(file, draft);
         } catch (FileAlreadyExistsException _) {
-            // A rename would have replaced that password.
+            // Keep the other process's password, which a rename would have overwritten.
         } finally {
             Files.delete(draft);
         }

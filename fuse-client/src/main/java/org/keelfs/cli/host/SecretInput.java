@@ -19,12 +19,12 @@ import org.keelfs.crypto.TypedSecrets;
  * echo.
  */
 public final class SecretInput {
-    /** The minimum of NIST SP 800-63B for a password that a person chooses. */
+    /** The minimum length that NIST SP 800-63B sets for a user-chosen password. */
     private static final int PASSWORD_BYTES_MIN = 8;
 
     private static final int LINE_BYTES_MAX = 8_192;
 
-    /** The description of an option that names such a file. */
+    /** The common ending of the help text for options that name a file with a secret. */
     public static final String SOURCES =
             " in its first line; '-': the next line of standard input.";
 
@@ -33,8 +33,9 @@ public final class SecretInput {
     /**
      * Reads one line.
      *
-     * @param file "-": standard input. Null: the terminal, or standard input without one
-     * @param what for the prompt
+     * @param file the file to read, or "-" for standard input. If null, reads from the terminal, or
+     *     from standard input if there is no terminal
+     * @param what name of the secret, for the prompt
      */
     public static byte[] read(@Nullable Path file, String what) throws IOException {
         Console terminal = System.console();
@@ -56,7 +57,7 @@ public final class SecretInput {
         return line;
     }
 
-    /** A token from the command line, or else as {@link #read} gets it. */
+    /** Returns the token given on the command line, or else reads it with {@link #read}. */
     public static String token(@Nullable String given, @Nullable Path file) throws IOException {
         if (given != null && file != null) {
             throw new CliException(ExitCode.USAGE, "give TOKEN or --token-file, not both");
@@ -66,12 +67,15 @@ public final class SecretInput {
                 : new String(read(file, "token"), StandardCharsets.UTF_8).strip();
     }
 
-    /** A password to set. The terminal asks twice. */
+    /** Reads a new password. On a terminal, the user must type it twice. */
     public static byte[] newPassword(@Nullable Path file) throws IOException {
         return checked(read(file, "new password"), file);
     }
 
-    /** The same for a login. The terminal offers a generated password. */
+    /**
+     * Reads a new login password. On a terminal, the user can choose a generated password instead
+     * of typing one.
+     */
     public static byte[] newLoginPassword(@Nullable Path file) throws IOException {
         Console terminal = System.console();
         if (file != null || terminal == null) {
@@ -86,7 +90,7 @@ public final class SecretInput {
                 : checked(new String(typed).getBytes(StandardCharsets.UTF_8), null);
     }
 
-    /** Draws a login password, and prints it before it is set. */
+    /** Generates a random login password, and prints it before the caller sets it. */
     public static byte[] generatedPassword() {
         String password = TypedSecrets.password();
         System.out.println("password: " + password);

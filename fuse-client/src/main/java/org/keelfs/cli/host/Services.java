@@ -7,28 +7,34 @@ import java.util.List;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 
-/** Keeps the servers of this host running. */
+/**
+ * Starts the servers of this host and keeps them running, either as systemd units or as children of
+ * this process.
+ */
 public interface Services extends AutoCloseable {
-    /** Starts a server, unless it runs. */
+    /** Starts a server, unless it is already running. */
     void start(ServerProcess server) throws IOException, InterruptedException;
 
-    /** Throws when a server has ended that should run. */
+    /** Throws if a server that should be running has terminated. */
     void check();
 
     /** The last line in the log of a server. */
     String lastMessage(ServerProcess server) throws IOException, InterruptedException;
 
-    /** Returns when the servers go on without this process, else waits for a signal. */
+    /**
+     * Returns at once if the servers keep running without this process. Otherwise it waits for a
+     * signal.
+     */
     void run() throws IOException, InterruptedException;
 
     @Override
     void close();
 
     /**
-     * Chooses between systemd and this process.
+     * Chooses between systemd and child processes.
      *
-     * @param foreground the servers are to run as children of this process
-     * @param paths with the logs of these children
+     * @param foreground whether the servers run as children of this process
+     * @param paths supplies the log directory for these children
      */
     static Services choose(boolean foreground, InstallPaths paths) {
         if (foreground) {
@@ -47,7 +53,7 @@ public interface Services extends AutoCloseable {
         return new SystemdServices(paths);
     }
 
-    /** Starts all of them. */
+    /** Starts all the given servers. */
     default void start(List<ServerProcess> servers) throws IOException, InterruptedException {
         for (ServerProcess server : servers) {
             start(server);

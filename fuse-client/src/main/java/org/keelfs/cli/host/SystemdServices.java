@@ -10,12 +10,15 @@ import java.util.Map;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 
-/** Servers as units of systemd. They start with the host from now on. */
+/** Runs servers as systemd units. The units are enabled, so that they also start at boot. */
 public final class SystemdServices implements Services {
-    /** User of the metadata server. The package makes it. */
+    /** The user that runs the metadata server. The package creates it. */
     private static final String SERVER_USER = "keelfs:keelfs";
 
-    /** User of the storage nodes: another one, so that they cannot read the server's files. */
+    /**
+     * The user that runs the storage nodes. It is a separate user, so that nodes cannot read the
+     * metadata server's files.
+     */
     private static final String NODE_USER = "keelfs-node:keelfs-node";
 
     private static final Path UNITS = Path.of("/etc/systemd/system");
@@ -37,7 +40,7 @@ public final class SystemdServices implements Services {
         Path home = server.isMetadataServer() ? paths.data() : paths.nodePki();
         command("chown", "--recursive", user, home.toString(), server.store().toString());
         if (server.isMetadataServer()) {
-            // With a secret in it, the configuration is for its group only.
+            // If the configuration contains a secret, only the file's group may read it.
             command("chgrp", "keelfs", server.config().toString());
         }
         if (!server.store().startsWith(home)) {
@@ -53,10 +56,14 @@ public final class SystemdServices implements Services {
                 : "keelfs-node@" + server.name().replace("node", "") + ".service";
     }
 
-    /** Lets a unit write to its disk only, and start only when the disk is mounted. */
+    /**
+     * Adds a drop-in that grants a unit write access to its own disk only, and starts the unit only
+     * once the disk is mounted.
+     */
     private static void allow(String unit, Path store, String owner)
             throws IOException, InterruptedException {
-        // A new disk lacks the directory. The server then starts, and says what it needs.
+        // Create the directory if it is missing, as on a new disk, so that the server can start
+        // and report what it needs.
         String text =
                 """
                 [Unit]

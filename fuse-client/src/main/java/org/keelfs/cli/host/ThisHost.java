@@ -35,7 +35,7 @@ public final class ThisHost {
 
     private ThisHost() {}
 
-    /** The host name, as a part of the names of certificates. */
+    /** The host name, in the form used within certificate names. */
     public static String name() throws IOException {
         String host = Files.readString(Path.of("/proc/sys/kernel/hostname")).strip();
         String name = host.replaceAll("[^A-Za-z0-9]+", "-").replaceAll("^-+|-+$", "");
@@ -43,8 +43,8 @@ public final class ThisHost {
     }
 
     /**
-     * The address at which others reach this host: that of the default route, or the only one. IPv4
-     * comes before IPv6.
+     * Returns the address at which other hosts reach this one: the source address of the default
+     * route, or else the host's only address. IPv4 is preferred to IPv6.
      */
     public static String address() throws IOException {
         for (String elsewhere : ELSEWHERE) {
@@ -61,18 +61,21 @@ public final class ThisHost {
     }
 
     /**
-     * Checks a name or address that a person gave, with or without brackets. A server would wait
-     * for ever for a wrong one.
+     * Checks that a user-supplied name or address, with or without brackets, belongs to this host.
+     * A server would wait forever for a wrong address to appear.
      */
     public static String own(String given) {
         String host = given.replaceFirst("^\\[(.*)]$", "$1");
         if (!BootWaits.isOwnAddress(host)) {
             throw new CliException(ExitCode.USAGE, host + " is not an address of this host");
         }
-        return host.endsWith("::") ? host + "0" : host; // YAML takes a last colon for a key.
+        return host.endsWith("::") ? host + "0" : host; // YAML reads a trailing colon as a key.
     }
 
-    /** A link-local address of IPv6 needs the name of an interface, which differs between hosts. */
+    /**
+     * Returns whether other hosts can use this address. A link-local IPv6 address is unsuitable
+     * because it needs an interface name, which differs between hosts.
+     */
     private static boolean isForOthers(InetAddress address) {
         return !address.isLoopbackAddress()
                 && !address.isAnyLocalAddress()
@@ -80,8 +83,9 @@ public final class ThisHost {
     }
 
     /**
-     * An own address for a configuration. Linux prefers temporary IPv6 addresses (RFC 8981), which
-     * end within days. Such a one is replaced by the lasting address of the same network.
+     * Converts a local address into one that is stable enough for a configuration file. Linux
+     * prefers temporary IPv6 addresses (RFC 8981), which expire within days, so such an address is
+     * replaced by the permanent address in the same network.
      */
     public static String lasting(InetAddress address) throws IOException {
         if (address instanceof Inet4Address) {

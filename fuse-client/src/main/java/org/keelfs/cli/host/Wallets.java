@@ -9,11 +9,16 @@ import org.keelfs.crypto.SlotSecret;
 import org.keelfs.wire.proto.MetadataProto.RecoveryCopy;
 import org.keelfs.wire.proto.PeopleProto.WalletValue;
 
-/** Changes of a person's wallet. Stateless. */
+/**
+ * Functions that inspect and update a user's wallet, which holds the secrets of the user's volumes.
+ * Stateless.
+ */
 public final class Wallets {
     private Wallets() {}
 
-    /** The wallet with this secret in the place of any other one of the volume. */
+    /**
+     * Returns a copy of the wallet in which this secret replaces any other secret of the volume.
+     */
     public static WalletValue with(WalletValue wallet, String volume, String secret) {
         var next = wallet.toBuilder().clearSecrets();
         next.addSecretsBuilder().setVolume(volume).setPassword(secret);
@@ -23,7 +28,7 @@ public final class Wallets {
         return next.build();
     }
 
-    /** The secrets of private volumes, by the names of these. */
+    /** Returns the secrets of private volumes, by volume name. */
     public static Map<String, SlotSecret> privateSecrets(WalletValue wallet) {
         var found = new TreeMap<String, SlotSecret>();
         for (WalletValue.Secret each : wallet.getSecretsList()) {
@@ -36,10 +41,10 @@ public final class Wallets {
     }
 
     /**
-     * The wallet of a first login, with a new recovery code. The administrator knows all that is in
-     * the token's wallet. So only the secrets of ordinary volumes are taken from it.
+     * Builds the wallet for a first login, with a new recovery code. Only the secrets of ordinary
+     * volumes are taken from the token's wallet, because the administrator knows everything in it.
      *
-     * @param own the secrets of private volumes that her device still has
+     * @param own the secrets of private volumes that the user's device still has
      */
     public static WalletValue first(WalletValue ofToken, Map<String, SlotSecret> own) {
         var wallet =
@@ -57,7 +62,10 @@ public final class Wallets {
         return wallet.build();
     }
 
-    /** The copy that her recovery code opens. Null: the wallet has no private volume. */
+    /**
+     * Returns the copy of the private volumes' secrets that the user's recovery code decrypts, or
+     * null if the wallet has no private volume.
+     */
     static @Nullable RecoveryCopy copyOf(WalletValue wallet) {
         var copy = WalletValue.newBuilder();
         wallet.getSecretsList().stream()

@@ -30,7 +30,10 @@ import picocli.CommandLine.Parameters;
         },
         subcommands = {JobCommand.ListJobs.class, JobCommand.ReleaseJob.class})
 public final class JobCommand {
-    /** The stopped jobs that the caller may see. A mount of release 0.2.0 stops none. */
+    /**
+     * Returns the stopped jobs that the caller may see. A mount running release 0.2.0 never stops
+     * jobs.
+     */
     static List<StoppedJob> stoppedOn(Path mountPoint) {
         try {
             return MountAnswers.ask(mountPoint, MountInspector.JOBS, StoppedJob[].class);

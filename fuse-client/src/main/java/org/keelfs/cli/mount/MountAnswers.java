@@ -8,12 +8,12 @@ import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.fuse.kernel.MountQuestions;
 
-/** Questions to the process of a local mount. Stateless. */
+/** Queries the process that serves a local mount, and parses its JSON replies. Stateless. */
 final class MountAnswers {
     private MountAnswers() {}
 
     /**
-     * Asks for a list.
+     * Sends a query whose reply is a list.
      *
      * @param question a constant of {@link org.keelfs.client.activity.MountInspector}
      */

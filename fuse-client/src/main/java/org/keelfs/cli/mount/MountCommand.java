@@ -41,7 +41,7 @@ import picocli.CommandLine.Parameters;
 public final class MountCommand implements Callable<Integer> {
     private static final Logger LOG = LoggerFactory.getLogger(MountCommand.class);
 
-    /** The limit of Linux (path_resolution(7)). */
+    /** The maximum number of symbolic links that Linux follows (path_resolution(7)). */
     private static final int LINKS_MAX = 40;
 
     @Parameters(
@@ -143,8 +143,9 @@ public final class MountCommand implements Callable<Integer> {
     }
 
     /**
-     * An upgrade replaces the jars below a running mount. Open ones stay as they were. The search
-     * for a name that does not exist opens all of them.
+     * Opens all jars on the class path, by searching for a resource that does not exist. An upgrade
+     * replaces the jars while a mount is running, and jars that are already open keep their old
+     * contents.
      */
     public static void openAllJars() {
         var _ = MountCommand.class.getClassLoader().getResource("no/such/name");
@@ -177,7 +178,8 @@ public final class MountCommand implements Callable<Integer> {
         }
         settings.set("volume", volume);
         if (source.endsWith(":") || options.contains("snapshot=") || options.contains("subdir=")) {
-            // A script with an empty variable must not get the whole live volume.
+            // A script that passes an empty variable must not mount the whole live volume by
+            // accident.
             throw new CliException(
                     ExitCode.USAGE, "the name of the snapshot or directory is empty");
         }
@@ -188,7 +190,10 @@ public final class MountCommand implements Callable<Integer> {
         return settings;
     }
 
-    /** Follows symbolic links. Unlike {@code toRealPath}, it touches no mount at their end. */
+    /**
+     * Resolves symbolic links. Unlike {@code toRealPath}, it does not access a mount that the links
+     * lead to.
+     */
     private static Path withoutLinks(Path directory) throws IOException {
         Path at = MountTable.pointAt(directory);
         for (int i = 0;

@@ -126,7 +126,10 @@ public final class NfsCommand {
             }
         }
 
-        /** The path becomes a word of a command line. */
+        /**
+         * Resolves the recovery directory and restricts its characters, because the path becomes an
+         * argument in a command line.
+         */
         private static Path checked(Path named) throws IOException {
             Path real = Files.exists(named) ? named.toRealPath() : MountTable.pointAt(named);
             if (!real.toString().matches("[\\w./-]+")) {
@@ -151,7 +154,7 @@ public final class NfsCommand {
         }
     }
 
-    /** Whether this is an address of IPv4 or IPv6 with the length of its prefix. */
+    /** Returns whether the text is an IPv4 or IPv6 address with a prefix length (CIDR notation). */
     static boolean isNetwork(String text) {
         if (!text.matches("[0-9]+(\\.[0-9]+){3}/[0-9]{1,2}|[0-9a-fA-F:]+/[0-9]{1,3}")) {
             return false;

@@ -16,15 +16,16 @@ import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.session.VolumePath;
 
 /**
- * A directory that other hosts use over NFS.
+ * A directory that is exported to other hosts over NFS.
  *
- * @param id part of each file handle that clients hold; 1 to 65,535
- * @param directory on a mount of Keelfs
- * @param network that may use it, as CIDR
- * @param readOnly nothing can be changed there
- * @param mount the mount point above the directory
- * @param hasStableHandles file handles lack the mount's device number, which differs after a reboot
- *     and on another host. False for an export of release 0.1.0, whose clients hold such handles
+ * @param id the export ID, 1 to 65,535, which is part of each file handle that clients hold
+ * @param directory the exported directory, on a Keelfs mount
+ * @param network the network that may use it, in CIDR notation
+ * @param readOnly whether clients are denied all changes
+ * @param mount the mount point that contains the directory
+ * @param hasStableHandles whether file handles omit the mount's device number, which differs after
+ *     a reboot and on another host. False for an export created by release 0.1.0, whose clients
+ *     hold handles with the device number
  */
 record NfsExport(
         int id,
@@ -35,14 +36,18 @@ record NfsExport(
         boolean hasStableHandles) {
     private static final int ID_MAX = 65_535;
 
-    /** A line of release 0.1.0 ends before the first tab. */
+    /**
+     * The format of a line in the export list. A line written by release 0.1.0 ends before the
+     * first tab.
+     */
     private static final Pattern LINE =
             Pattern.compile("([0-9]{1,5}) (\\S+) r([ow]) (/.*?)(?:\t(/.*)\t(true|false))?");
 
     /**
-     * A handle has one half of the mount's UUID (fsid_type). Without a UUID it has the major device
-     * number, which all FUSE mounts share. The server keeps no attributes (Attr_Expiration_Time):
-     * other hosts change files, too.
+     * Template of an export block. A file handle contains half of the mount's UUID (fsid_type);
+     * without a UUID it contains the major device number, which all FUSE mounts share. The NFS
+     * server does not cache attributes (Attr_Expiration_Time), because other hosts also change
+     * files.
      */
     private static final String EXPORT =
             """
@@ -62,9 +67,9 @@ record NfsExport(
             """;
 
     /**
-     * The exports with this one added or changed. An export keeps its ID. A new ID comes from the
-     * path. So it is the same on a second gateway, and handles of a removed export are unlikely to
-     * lead into another one.
+     * Returns the exports with this one added or changed. An existing export keeps its ID. A new ID
+     * is derived from the path, so that it is the same on a second gateway, and so that handles of
+     * a removed export are unlikely to refer to another export.
      */
     static List<NfsExport> with(
             List<NfsExport> exports, Path directory, String network, boolean readOnly, Path mount) {
@@ -107,7 +112,7 @@ record NfsExport(
                         && Collections.indexOfSubList(other.names(), top.names()) == 0);
     }
 
-    /** The text of the list's file. */
+    /** Formats the exports as the contents of the export list file. */
     static String encode(List<NfsExport> exports) {
         return exports.stream()
                 .map(e -> e.id + " " + e.line() + "\t" + e.mount + "\t" + e.hasStableHandles + "\n")

@@ -22,18 +22,20 @@ import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 
 /**
- * The NFS server of this host: NFS-Ganesha, its configuration and its systemd unit.
+ * Manages the NFS server of this host, NFS-Ganesha, which acts as a gateway to Keelfs mounts. It
+ * stores the list of exports, and generates the server's configuration and systemd settings from
+ * that list.
  *
- * @param recoveryDir on a mount of Keelfs, for the records by which NFS 4 clients reclaim their
- *     locks at another gateway (RFC 8881, section 8.4.2). Null: this is the only gateway
+ * @param recoveryDir a directory on a Keelfs mount for the records with which NFS 4 clients reclaim
+ *     their locks at another gateway (RFC 8881, section 8.4.2), or null if this is the only gateway
  */
 record NfsServer(List<NfsExport> exports, @Nullable Path recoveryDir) {
     static final Path PROGRAM = Path.of("/usr/bin/ganesha.nfsd");
 
-    /** The list of exports. The configuration of the server is made from it. */
+    /** The list of exports, from which the server's configuration is generated. */
     static final Path EXPORTS = Path.of("/etc/keelfs/nfs.exports");
 
-    /** Has the path of the recovery directory, or is absent. */
+    /** Contains the path of the recovery directory. The file is absent if there is none. */
     private static final Path RECOVERY = EXPORTS.resolveSibling("nfs.recovery");
 
     private static final Path CONFIGURATION = EXPORTS.resolveSibling("nfs.conf");
@@ -45,9 +47,9 @@ record NfsServer(List<NfsExport> exports, @Nullable Path recoveryDir) {
     private static final String UNIT = "keelfs-nfs.service";
 
     /**
-     * The server keeps no listings (Dir_Chunk): it would trust them while the mtime is the same,
-     * and rsync sets the mtime back. With NLM it never ends the grace period early, so that period
-     * is half of the default.
+     * The global part of the configuration. Directory listings are not cached (Dir_Chunk), because
+     * the server would trust them as long as the mtime is unchanged, and rsync sets the mtime back.
+     * The grace period is half the default, because with NLM the server never ends it early.
      */
     private static final String HEAD =
             """
@@ -71,9 +73,10 @@ record NfsServer(List<NfsExport> exports, @Nullable Path recoveryDir) {
             """;
 
     /**
-     * Runs its arguments with a UUID for each mount. FUSE reports no file system id, so the server
-     * would put the device number into its handles. But it asks libblkid(3) first. That finds a
-     * device file by the number, and answers from its cache if it may not open the file.
+     * A wrapper script that gives each mount a UUID and then runs its arguments. FUSE reports no
+     * file system ID, so the NFS server would put the device number into its file handles. However,
+     * it asks libblkid(3) first, which looks for a device file with that number and, if it may not
+     * open the file, takes the UUID from its cache.
      */
     private static final String WITH_UUIDS =
             """
@@ -104,8 +107,9 @@ record NfsServer(List<NfsExport> exports, @Nullable Path recoveryDir) {
     }
 
     /**
-     * Records the exports, and starts the server with them. One of several gateways is only
-     * restarted: the address decides which one runs.
+     * Saves the exports, and starts the server with them. If there are several gateways, the server
+     * is only restarted if it is running, because the gateway that has the address is the one that
+     * should run.
      */
     void apply() throws IOException, InterruptedException {
         String head =
@@ -154,8 +158,8 @@ record NfsServer(List<NfsExport> exports, @Nullable Path recoveryDir) {
     }
 
     /**
-     * Makes the directory, and returns the identity of its gateways. A client reclaims nothing at a
-     * server with another one.
+     * Creates the recovery directory, and returns the server identity that its gateways share. A
+     * client does not reclaim state at a server with a different identity.
      */
     private UUID prepare(Path directory) throws IOException {
         for (NfsExport export : exports) {
@@ -178,12 +182,15 @@ record NfsServer(List<NfsExport> exports, @Nullable Path recoveryDir) {
         try {
             Files.createSymbolicLink(owner, Path.of(UUID.randomUUID().toString()));
         } catch (FileAlreadyExistsException _) {
-            // The first gateway has chosen it.
+            // Another gateway has already chosen the identity.
         }
         return UUID.fromString(Files.readSymbolicLink(owner).toString());
     }
 
-    /** The lock keeps a second server off the recovery records. */
+    /**
+     * Returns the command line of the NFS server. It takes a lock so that no second server uses the
+     * recovery records at the same time.
+     */
     private String command() {
         return (recoveryDir == null
                         ? ""
@@ -220,8 +227,9 @@ record NfsServer(List<NfsExport> exports, @Nullable Path recoveryDir) {
     }
 
     /**
-     * Restarts the NFS server if it exports a dead mount that has just been replaced. systemd can
-     * miss the short moment without a mount, and the server would keep the dead one.
+     * Restarts the NFS server if it exports a dead mount that has just been replaced. This is
+     * needed because systemd can miss the brief moment without a mount, in which case the server
+     * would keep using the dead one.
      */
     static void onReplaced(Path mount) throws IOException, InterruptedException {
         if (load().exports.stream().anyMatch(export -> export.mount().equals(mount))) {
@@ -229,7 +237,10 @@ record NfsServer(List<NfsExport> exports, @Nullable Path recoveryDir) {
         }
     }
 
-    /** A server that fails at its start is started again and again, so systemd reports no error. */
+    /**
+     * Waits until the NFS port accepts connections. systemd reports no error for a server that
+     * fails at startup, because it keeps restarting it.
+     */
     private static void awaitServer() throws InterruptedException {
         long deadlineNs = System.nanoTime() + START_TIMEOUT.toNanos();
         while (true) {
@@ -247,7 +258,10 @@ record NfsServer(List<NfsExport> exports, @Nullable Path recoveryDir) {
         }
     }
 
-    /** The server ends with a mount, and starts when the volume is mounted again. */
+    /**
+     * Returns the path of the drop-in for a mount's unit. The NFS server stops with the mount, and
+     * the drop-in starts it when the volume is mounted again.
+     */
     private static Path dropIn(Path mount) throws IOException, InterruptedException {
         return UNITS.resolve(unitOf(mount) + ".d").resolve("keelfs-nfs.conf");
     }

@@ -60,7 +60,7 @@ public final class TopCommand implements Callable<Integer> {
 
     @Mixin final JsonOption json = new JsonOption();
 
-    /** The operations of a process in one second. */
+    /** The activity of a process, per second. */
     record ProcessRate(
             int pid,
             String program,
@@ -181,14 +181,17 @@ public final class TopCommand implements Callable<Integer> {
         return MountAnswers.ask(mountPoint, MountInspector.PROCESSES, ProcessActivity[].class);
     }
 
-    /** The busiest first; processes that did nothing are left out. */
+    /**
+     * Computes the rates between two samples, with the busiest process first. Idle processes are
+     * omitted.
+     */
     static List<ProcessRate> rates(
             List<ProcessActivity> before, List<ProcessActivity> now, int seconds) {
         Map<Integer, ProcessActivity> old =
                 before.stream()
                         .collect(Collectors.toMap(ProcessActivity::pid, Function.identity()));
         Set<Integer> living = now.stream().map(ProcessActivity::pid).collect(Collectors.toSet());
-        // The earlier counts of a process that has ended move to the line with pid 0.
+        // The earlier counts of a process that has exited move to the line with pid 0.
         ProcessActivity endedBefore =
                 before.stream()
                         .filter(use -> use.pid() == 0 || !living.contains(use.pid()))

@@ -51,10 +51,13 @@ import picocli.CommandLine.Parameters;
 public final class TraceCommand implements Callable<Integer> {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
 
-    /** A page with fewer calls has reached the present. */
+    /** A page with fewer calls than this means that the command has caught up with the trace. */
     private static final int FEW_SPANS = 25;
 
-    /** Ctrl-C waits this long for the last calls. The mount or the output may hang. */
+    /**
+     * After Ctrl-C, the command waits at most this long for the last calls, because the mount or
+     * the output may hang.
+     */
     private static final long END_SECONDS = 5;
 
     private static final DateTimeFormatter TIME =
@@ -101,7 +104,7 @@ public final class TraceCommand implements Callable<Integer> {
     }
 
     /**
-     * @param missed at least so many calls are not in the sums
+     * @param missed a lower bound on the number of calls that are missing from the sums
      */
     private record TraceSums(List<CallSum> sums, long missed) {}
 

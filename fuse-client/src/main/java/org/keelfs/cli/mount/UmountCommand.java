@@ -38,13 +38,22 @@ import picocli.CommandLine.Parameters;
             "A mount whose process is dead is taken away."
         })
 public final class UmountCommand implements Callable<Integer> {
-    /** Longer than the mount itself waits: it gives up after 30 s without progress. */
+    /**
+     * How long to wait for the mount's process. This is longer than the mount's own timeout, which
+     * is 30 s without progress.
+     */
     private static final long END_TIMEOUT_S = 55;
 
-    /** The kernel first sends dirty pages to the process of the mount. */
+    /**
+     * Timeout of the unmount command, which can be slow because the kernel first sends dirty pages
+     * to the mount's process.
+     */
     private static final long COMMAND_TIMEOUT_S = 60;
 
-    /** A mount without a copy closes /dev/fuse within this time. */
+    /**
+     * The process of a mount that has no copy in another namespace closes /dev/fuse within this
+     * time.
+     */
     private static final long DISCONNECT_S = 5;
 
     @Parameters(paramLabel = "DIR", description = "Mount point.")
@@ -77,7 +86,8 @@ public final class UmountCommand implements Callable<Integer> {
             String device = mounted.device();
             var holders = new ArrayList<>(MountTable.holdersOf(device));
             unmount(mountPoint, false);
-            // Another file system may get the device number at once.
+            // Keep only mounts that existed before, because another file system may reuse the
+            // device number at once.
             holders.retainAll(MountTable.holdersOf(device));
             if (!holders.isEmpty()) {
                 leaveTo(holders, process.get());
@@ -106,7 +116,10 @@ public final class UmountCommand implements Callable<Integer> {
         return ExitCode.OK;
     }
 
-    /** The process will not end now. So it saves everything on request. */
+    /**
+     * Reports the processes that still have a copy of the mount. The mount's process will not exit
+     * while they do, so it is asked to sync everything instead.
+     */
     private void leaveTo(List<MountTable.Holder> holders, ProcessHandle server) {
         for (MountTable.Holder each : holders) {
             System.err.println(
@@ -139,7 +152,10 @@ public final class UmountCommand implements Callable<Integer> {
         }
     }
 
-    /** False also if another file system covers this copy. */
+    /**
+     * Returns whether the query succeeds through this copy of the mount. It also fails if another
+     * file system is mounted over the copy.
+     */
     private static boolean answers(MountTable.Holder holder, String question) {
         try {
             var _ = MountQuestions.ask(holder.path(), question);
@@ -149,7 +165,10 @@ public final class UmountCommand implements Callable<Integer> {
         }
     }
 
-    /** For example a process in a chroot, or a namespace without a process. */
+    /**
+     * Returns whether the mount is still in use somewhere that the process list does not reveal,
+     * for example by a process in a chroot or by a namespace without processes.
+     */
     private static boolean hasHiddenHolder(MountPoint.Mounted mounted, ProcessHandle server) {
         if (MountPoint.exists(mounted)) {
             server.onExit().completeOnTimeout(server, DISCONNECT_S, TimeUnit.SECONDS).join();
@@ -157,7 +176,7 @@ public final class UmountCommand implements Callable<Integer> {
         return MountPoint.exists(mounted) && MountTable.isConnected(server);
     }
 
-    /** Without a mount, its process saves everything and ends. */
+    /** Waits for the mount's process, which saves everything and exits once it is unmounted. */
     private void awaitEnd(ProcessHandle process) throws InterruptedException {
         try {
             process.onExit().get(END_TIMEOUT_S, TimeUnit.SECONDS);
@@ -173,11 +192,12 @@ public final class UmountCommand implements Callable<Integer> {
     }
 
     /**
-     * @param dead the process of the mount is gone: programs that use the mount do not matter
+     * @param dead whether the mount's process is gone, in which case applications that still use
+     *     the mount do not prevent the unmount
      */
     private void unmount(Path mountPoint, boolean dead) throws IOException, InterruptedException {
         if (MountPoint.isTrigger(mountPoint)) {
-            return; // The mount has expired meanwhile.
+            return; // The mount has already expired.
         }
         boolean root = Files.getOwner(Path.of("/proc/self")).getName().equals("root");
         List<String> command =

@@ -1,4 +1,4 @@
-/** Commands that mount a volume, and watch or export a mount. */
+/** Commands that mount a volume, monitor a mount, or export it over NFS. */
 @NullMarked
 package org.keelfs.cli.mount;
 

@@ -7,11 +7,15 @@ import java.io.PrintStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Standard output of a command. A {@link PrintStream} hides a full disk. This stream keeps the
- * first failure, and the exit code tells it. Guarded by the lock of its PrintStream.
+ * Detects failed writes to a command's standard output. A {@link PrintStream} hides errors such as
+ * a full disk, so this stream records the first failure and reports it in the exit code. Guarded by
+ * the lock of its PrintStream.
  */
 public final class CheckedOutput extends OutputStream {
-    /** How Java words EPIPE. The reader has all it wanted, as in {@code keelfs ls | head}. */
+    /**
+     * Java's message for EPIPE. This is not an error, because the reader has all that it needs, as
+     * in {@code keelfs ls | head}.
+     */
     private static final String READER_LEFT = "Broken pipe";
 
     private final OutputStream to;

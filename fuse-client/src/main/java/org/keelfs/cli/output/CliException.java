@@ -1,8 +1,6 @@
 package org.keelfs.cli.output;
 
-/**
- * A failure with a message of one line. The failure ends the command with this {@link ExitCode}.
- */
+/** A failure that terminates the command with a one-line message and an {@link ExitCode}. */
 public final class CliException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

@@ -33,15 +33,18 @@ public final class ExitCode {
     /** A port, mount point, store or name is in use. */
     public static final int IN_USE = 6;
 
-    /** The servers do not answer, or are busy. A later attempt may work. */
+    /** The servers are unreachable or busy. A later attempt may succeed. */
     public static final int UNREACHABLE = 7;
 
-    /** The cluster answers, but it has a problem, or a check has found mistakes. */
+    /** The cluster responds but has a problem, or a check has found errors. */
     public static final int UNHEALTHY = 8;
 
     private ExitCode() {}
 
-    /** The exit code of a failure. The first of its causes with a code decides. */
+    /**
+     * Returns the exit code for a failure, taken from the first exception in its cause chain that
+     * has a specific code.
+     */
     public static int of(Throwable failure) {
         for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
             int code = ofOne(cause);

@@ -5,19 +5,26 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.keelfs.base.Printable;
 
-/** Tells the user what Ctrl-C or SIGTERM leaves behind, if it comes before {@link #close}. */
+/**
+ * Tells the user what state an operation leaves behind if Ctrl-C or SIGTERM arrives before {@link
+ * #close}.
+ */
 public final class InterruptNotice implements AutoCloseable {
     private final CompletableFuture<Boolean> closed = new CompletableFuture<>();
 
     /**
      * @param message one line for standard error
-     * @param grace the process goes on until {@link #close}, for this time at most
+     * @param grace how long the process may keep running after the signal while it waits for {@link
+     *     #close}
      */
     public InterruptNotice(String message, Duration grace) {
         Runtime.getRuntime().addShutdownHook(new Thread(() -> onExit(message, grace)));
     }
 
-    /** Whether a signal ends the process. A shutdown hook then closes the session. */
+    /**
+     * Returns whether the process is shutting down because of a signal. A shutdown hook then closes
+     * the session.
+     */
     public static boolean isEnding() {
         try {
             return Runtime.getRuntime().removeShutdownHook(Thread.currentThread());

@@ -7,7 +7,7 @@ import java.util.HexFormat;
 import java.util.function.Function;
 import org.keelfs.base.Printable;
 
-/** Output for programs. Stateless. */
+/** Formats machine-readable output as JSON. Stateless. */
 public final class JsonOutput {
     private JsonOutput() {}
 
@@ -20,7 +20,10 @@ public final class JsonOutput {
         return text(new ObjectMapper().writerWithDefaultPrettyPrinter(), value);
     }
 
-    /** Makes one line of JSON from each value, for a listing that has no end. */
+    /**
+     * Returns a function that formats each value as one line of JSON, for a listing of unbounded
+     * length.
+     */
     public static Function<Object, String> lines() {
         ObjectWriter writer = new ObjectMapper().writer();
         return value -> text(writer, value);

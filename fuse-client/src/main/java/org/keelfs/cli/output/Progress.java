@@ -15,14 +15,14 @@ public final class Progress implements AutoCloseable {
     private long bytes;
 
     /**
-     * @param totalBytes of the whole copy; 0 if unknown
+     * @param totalBytes size of the whole copy, or 0 if unknown
      */
     public Progress(String name, long totalBytes) {
         this.name = name;
         this.totalBytes = totalBytes;
     }
 
-    /** Takes the number of bytes copied so far. */
+    /** Sets the number of bytes copied so far. */
     public synchronized void onCopied(long soFar) {
         bytes = soFar;
         long now = System.nanoTime();
@@ -32,7 +32,7 @@ public final class Progress implements AutoCloseable {
         }
     }
 
-    /** Takes a number of further bytes. */
+    /** Adds to the number of bytes copied. */
     public synchronized void advance(long more) {
         onCopied(bytes + more);
     }

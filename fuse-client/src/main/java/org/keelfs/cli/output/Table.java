@@ -9,8 +9,8 @@ import org.keelfs.base.Printable;
 
 /**
  * A table for the terminal. Each column is as wide as its widest cell, and a row is always one
- * line. Picocli's TextTable wraps cells, reads markup in them and cannot align numbers. Confined to
- * one thread.
+ * line. Picocli's TextTable is not used because it wraps cells, interprets markup in them and
+ * cannot align numbers. Confined to one thread.
  */
 public final class Table {
     private static final String GAP = "  ";

@@ -6,8 +6,8 @@ import org.keelfs.base.Printable;
 import org.keelfs.client.transfer.ProgressLine;
 
 /**
- * One line on standard error that is written again and again. Shows nothing when standard error is
- * no terminal. Used by one thread.
+ * A progress line on standard error that is redrawn in place. Shows nothing if standard error is
+ * not a terminal. Used by one thread.
  */
 public final class TerminalLine implements ProgressLine {
     private static final String CLEAR = "\r\033[K";
@@ -50,10 +50,10 @@ public final class TerminalLine implements ProgressLine {
     }
 
     /**
-     * Shows a bar, a text, and the time that is left at the speed so far.
+     * Shows a bar, a text, and the remaining time as estimated from the speed so far.
      *
-     * @param done smaller than before: something new has begun
-     * @param total 0 if unknown
+     * @param done the amount of work done; a value below the previous one restarts the estimate
+     * @param total the total amount of work, or 0 if unknown
      */
     @Override
     public void show(long done, long total, String text) {

@@ -17,20 +17,24 @@ import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
 
 /**
- * Visits the regular files of trees, a file with hard links once. It keeps one page of names for
- * each level, so its memory does not grow with the files. Does not follow symbolic links. Used by
- * one thread.
+ * Visits the regular files in directory trees, and a file with several hard links only once. It
+ * holds one page of directory entries per level, so that its memory does not grow with the number
+ * of files. Does not follow symbolic links. Used by one thread.
  */
 final class FileWalk {
     /**
-     * The settings of a session that walks: it changes no atime, and its cache fits a small heap.
+     * Settings for a session that walks trees: it does not update atimes, and its cache fits into a
+     * small heap.
      */
     static final Map<String, String> SETTINGS = Map.of("noatime", "true", "inodes-max", "20000");
 
-    /** The most that the server names in one answer. */
+    /** The maximum number of chunks that the server returns in one reply. */
     private static final int PAGE_CHUNKS = 1_024;
 
-    /** About 80 bytes each. A forgotten file is visited once more. */
+    /**
+     * How many hard-linked files are remembered, at about 80 bytes each. A file that has been
+     * forgotten is visited again.
+     */
     private static final int LINKED_FILES_MAX = 250_000;
 
     private final VolumeSession session;
@@ -39,7 +43,7 @@ final class FileWalk {
     private final Map<InodeId, Boolean> linked = BoundedMap.lru(LINKED_FILES_MAX);
 
     /**
-     * @param onRefused gets each directory that the user may not list or search
+     * @param onRefused receives each directory that the user may not list or search
      */
     FileWalk(VolumeSession session, Consumer<String> onRefused) {
         this.session = session;
@@ -57,7 +61,7 @@ final class FileWalk {
         return top;
     }
 
-    /** Gives the indexes of the chunks that a file may have, ascending. */
+    /** Passes the indexes of the chunks that a file may have to the action, in ascending order. */
     static void forEachChunk(
             VolumeSession session, Packer packer, Attributes file, LongConsumer action) {
         long count = FileSize.chunks(file.size(), packer.chunkBytes());
@@ -72,7 +76,7 @@ final class FileWalk {
         }
     }
 
-    /** Gives each file at or below a path to the visitor, with its path. */
+    /** Passes each file at or below a path to the visitor, together with its path. */
     void visit(String path, Attributes top, BiConsumer<String, Attributes> visitor) {
         TreeWalk walk =
                 session.files()

@@ -42,7 +42,8 @@ public final class LayoutCommand implements Callable<Integer> {
     private static final long SECTOR = SectorRun.SECTOR_BYTES;
 
     /**
-     * Each unreadable pack costs a timeout. So the timeout is short, and many chunks wait together.
+     * Each unreadable erasure-coded chunk (pack) costs a timeout, so the timeout is short and many
+     * chunks are read concurrently.
      */
     private static final Map<String, String> SETTINGS = Map.of("operation-timeout", "15s");
 
@@ -56,10 +57,11 @@ public final class LayoutCommand implements Callable<Integer> {
     @Mixin final JsonOption json = new JsonOption();
 
     /**
-     * The names of the fields are part of the JSON output.
+     * One chunk in the listing. The field names are part of the JSON output.
      *
-     * @param replicas nodes; with a pack they have the sectors that were written after the packing
-     * @param error why the chunk or its pack cannot be read; else null
+     * @param replicas the nodes with replicas; if the chunk has a pack, they hold the sectors that
+     *     were written after packing
+     * @param error why the chunk or its pack cannot be read, or null if it can
      */
     private record ListedChunk(
             long index,

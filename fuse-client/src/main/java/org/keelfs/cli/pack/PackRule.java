@@ -13,13 +13,14 @@ import org.keelfs.model.Attributes;
 import org.keelfs.model.ErasureCode;
 
 /**
- * The form for the cold files below a directory. Its JSON is stored, and is listed.
+ * A rule that says when and how the files below a directory are converted to erasure-coded chunks
+ * (packs). Its JSON form is both stored and shown in listings.
  *
- * @param directory a path of {@link PackRuleSet#normalize}
- * @param afterMs a file is cold this long after its ctime
+ * @param directory a path as returned by {@link PackRuleSet#normalize}
+ * @param afterMs how long after its ctime a file becomes cold, and so eligible for packing
  * @param parity an {@link ErasureCode}
- * @param dedup globs for the names of the files whose equal chunks are stored once
- * @param minSizeBytes a chunk with less data keeps its replicas
+ * @param dedup globs that select, by name, the files whose identical chunks are stored only once
+ * @param minSizeBytes a chunk with less data than this keeps its replicas
  */
 public record PackRule(
         String directory,
@@ -51,7 +52,10 @@ public record PackRule(
         return ErasureCode.parse(parity);
     }
 
-    /** Without an age every file is cold, whatever the clocks say. */
+    /**
+     * Returns whether a file is old enough to be packed. If the rule has no minimum age, every file
+     * is, regardless of the clocks.
+     */
     public boolean isCold(Attributes file) {
         return afterMs == 0
                 || TimeUnit.NANOSECONDS.toMillis(file.ctimeNs())

@@ -56,7 +56,8 @@ final class PackRuleCommand implements Callable<Integer> {
             try {
                 packer.requireNodes(rule.code());
             } catch (FsException e) {
-                // A pending restore of the metadata stops only the packing. The nodes suffice.
+                // A pending metadata restore prevents only the packing. There are enough nodes, so
+                // the rule can be stored.
                 if (e.errno() != Errno.EBUSY) {
                     throw e;
                 }

@@ -23,16 +23,17 @@ import org.keelfs.model.Name;
 import org.keelfs.namespace.Xattrs;
 
 /**
- * The rules of a volume: JSON in the attribute {@link Xattrs#PACK_RULES} of its root.
+ * The erasure coding rules of a volume. They are stored as JSON in the extended attribute {@link
+ * Xattrs#PACK_RULES} of its root directory.
  *
- * @param all by directory, one for each at most
+ * @param all the rules, sorted by directory, with at most one for each directory
  */
 public record PackRuleSet(List<PackRule> all) {
     public PackRuleSet {
         all = all.stream().sorted(Comparator.comparing(PackRule::directory)).toList();
     }
 
-    /** A path with one slash in front of each name. The root is "/". */
+    /** Normalizes a path so that exactly one slash precedes each component. The root is "/". */
     public static String normalize(String path) {
         return VolumeFiles.components(path).stream()
                 .map(Name::toString)
@@ -65,7 +66,8 @@ public record PackRuleSet(List<PackRule> all) {
                 json.length <= Xattrs.VALUE_BYTES_MAX,
                 Errno.E2BIG,
                 "the rules of a volume may take 64 KiB");
-        // The role counts, not the local user: the owner of a cluster need not be root.
+        // The role in the volume decides, not the local user, because the owner of a cluster need
+        // not be root.
         Call call =
                 session.fileSystem().rights().isLimited()
                         ? session.call()
@@ -93,7 +95,7 @@ public record PackRuleSet(List<PackRule> all) {
                 all.stream().filter(rule -> !rule.directory().equals(directory)).toList());
     }
 
-    /** The rule replaces an older one for its directory. */
+    /** Returns these rules with one added, which replaces any older rule for its directory. */
     public PackRuleSet with(PackRule rule) {
         return new PackRuleSet(
                 Stream.concat(without(rule.directory()).all.stream(), Stream.of(rule)).toList());
@@ -107,7 +109,7 @@ public record PackRuleSet(List<PackRule> all) {
                 .orElse(null);
     }
 
-    /** The rules that count for some file at or below a path. */
+    /** Returns the rules that apply to some file at or below a path. */
     public List<PackRule> rulesWithin(String path) {
         PackRule nearest = ruleFor(path);
         return all.stream()
@@ -115,7 +117,10 @@ public record PackRuleSet(List<PackRule> all) {
                 .toList();
     }
 
-    /** The fewest trees with all files that have a rule, at or below a path. */
+    /**
+     * Returns the smallest set of subtrees that contains all files at or below a path to which a
+     * rule applies.
+     */
     public List<String> treesWithin(String path) {
         if (ruleFor(path) != null) {
             return List.of(path);

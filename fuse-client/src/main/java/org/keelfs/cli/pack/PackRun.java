@@ -21,8 +21,9 @@ import org.keelfs.client.pack.Packer;
 import org.keelfs.model.Attributes;
 
 /**
- * Packs the cold files of a volume by rules. One thread walks, and workers pack the chunks. Each
- * chunk is committed on its own, so a run keeps no state and may end at any time.
+ * Converts the cold files of a volume to erasure-coded chunks (packs), according to a set of rules.
+ * One thread walks the directory trees, and workers pack the chunks. Each chunk is committed
+ * separately, so a run keeps no state and can be interrupted at any time.
  */
 final class PackRun {
     private final VolumeSession session;
@@ -31,7 +32,7 @@ final class PackRun {
     private final PackTally tally;
 
     /**
-     * @param isOmitted whether the tally has this file
+     * @param isOmitted whether the tally has already counted this file as skipped or failed
      */
     private record ColdFile(
             String path, Attributes attributes, PackRule rule, AtomicBoolean isOmitted) {}
@@ -43,7 +44,10 @@ final class PackRun {
         this.tally = tally;
     }
 
-    /** Packs at or below a path. Throws for a failure that other files would meet too. */
+    /**
+     * Packs the files at or below a path. Throws only for a failure that would also affect other
+     * files.
+     */
     void pack(String path) {
         rules.rulesWithin(path).stream()
                 .map(PackRule::code)
@@ -155,7 +159,10 @@ final class PackRun {
                 .attributes();
     }
 
-    /** Counts a failure of one file, and throws all others. */
+    /**
+     * Runs a step for one file. A failure specific to that file is counted, and any other failure
+     * is thrown.
+     */
     private void attempt(ColdFile file, Runnable step) {
         try {
             step.run();
@@ -176,7 +183,10 @@ final class PackRun {
         }
     }
 
-    /** EAGAIN comes from a writer, and also from nodes that fail. The ctime tells them apart. */
+    /**
+     * Returns whether the file has changed or disappeared since the walk found it. Both a
+     * concurrent writer and failing nodes cause EAGAIN, and the ctime tells them apart.
+     */
     private boolean hasChanged(ColdFile file) {
         try {
             return present(file).ctimeNs() != file.attributes.ctimeNs();

@@ -83,7 +83,8 @@ final class PackRunCommand implements Callable<Integer> {
         if (summary.failedFiles() > 0) {
             return ExitCode.FAILURE;
         }
-        // A rule also covers the files of others. So only a refusal of named files is an error.
+        // A rule also covers other users' files, so a denied permission is an error only for files
+        // that the user named explicitly.
         if (given != null && summary.refusedFiles() > 0) {
             throw new CliException(
                     ExitCode.REFUSED,
@@ -116,7 +117,7 @@ final class PackRunCommand implements Callable<Integer> {
     }
 
     private void pack(VolumeSession session, PackRuleSet rules, String top) {
-        // The tally goes on through all volumes.
+        // The tally accumulates over all volumes, so report only the difference.
         PackTally.RunSummary before = tally.summary();
         session.reportPackRun(() -> tally.summary().since(before).build());
         try (Packer packer = session.packer()) {
@@ -139,7 +140,7 @@ final class PackRunCommand implements Callable<Integer> {
                     pack(session, rules, "/");
                 }
             } catch (FsException e) {
-                // The host has no role in some volumes, and not the password of others.
+                // The host may have no role in a volume, or lack its password.
                 if (ExitCode.of(e) == ExitCode.REFUSED || ExitCode.of(e) == ExitCode.NOT_FOUND) {
                     System.err.println(
                             Printable.of(
@@ -152,7 +153,10 @@ final class PackRunCommand implements Callable<Integer> {
         return hasRules;
     }
 
-    /** The volume of the host's configuration. An administrator's host knows the others too. */
+    /**
+     * Returns the volume in the host's configuration and, on an administrator's host, the other
+     * volumes that have a password.
+     */
     private Set<String> volumes() throws IOException, InterruptedException {
         var volumes = new LinkedHashSet<String>();
         if (Files.exists(options.paths().client())) {
@@ -166,8 +170,9 @@ final class PackRunCommand implements Callable<Integer> {
     }
 
     /**
-     * Locks the root directory until the session ends. Two packers do no harm, but do the same
-     * work. No program sees this lock: the kernel keeps the locks of directories to itself.
+     * Tries to lock the root directory until the session ends, so that two hosts do not pack the
+     * same volume, which is harmless but duplicates work. Applications never see this lock, because
+     * the kernel handles locks on directories locally.
      */
     private static boolean takeTurn(VolumeSession session, String volume) {
         long handle =

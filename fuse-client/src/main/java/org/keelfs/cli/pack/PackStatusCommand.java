@@ -41,12 +41,12 @@ final class PackStatusCommand implements Callable<Integer> {
     @Mixin final JsonOption json = new JsonOption();
 
     /**
-     * The names of the fields are part of the JSON output.
+     * The space saved by erasure-coded chunks (packs). The field names are part of the JSON output.
      *
      * @param scope a path, or "cluster"
-     * @param replicaBytes that the data would take as replicas
-     * @param storedBytes that its fragments take
-     * @param refusedFiles files and directories that the sums lack
+     * @param replicaBytes the space that the data would take as replicas
+     * @param storedBytes the space that its fragments take
+     * @param refusedFiles the number of files and directories that are missing from the sums
      */
     private record Savings(
             String scope,
@@ -56,7 +56,10 @@ final class PackStatusCommand implements Callable<Integer> {
             long savedBytes,
             long refusedFiles) {}
 
-    /** The sums of a walk. A shared pack counts in equal parts for its chunks. */
+    /**
+     * The totals of a walk. The space of a shared pack is divided equally among the chunks that
+     * share it.
+     */
     private static final class PackSums {
         long dataBytes;
         long replicaBytes;
@@ -153,7 +156,7 @@ final class PackStatusCommand implements Callable<Integer> {
         } catch (FsException e) {
             switch (e.errno()) {
                 case EACCES, EPERM -> sums.refusedFiles++;
-                case ENOENT, ESTALE -> {} // The file was removed meanwhile.
+                case ENOENT, ESTALE -> {} // The file was removed during the walk.
                 default -> throw e;
             }
         }

@@ -9,9 +9,12 @@ import org.keelfs.client.pack.PackResult;
 import org.keelfs.report.Units;
 import org.keelfs.wire.proto.MetadataProto.PackRunCounts;
 
-/** Counts what a run does. Thread-safe. */
+/**
+ * Counts the chunks that a run of {@code keelfs pack run} has packed, and the files that it has
+ * skipped. Thread-safe.
+ */
 final class PackTally {
-    /** Failures that are named. The others are only counted. */
+    /** How many failures are reported individually. The others are only counted. */
     private static final int NAMED_MAX = 10;
 
     /** Why a file is not packed, or only in part. */
@@ -25,16 +28,17 @@ final class PackTally {
     }
 
     /**
-     * The result of a run. The names of the fields are part of the JSON output.
+     * The result of a run. The field names are part of the JSON output.
      *
-     * @param dataBytes of the chunks that this run has packed or deduplicated
-     * @param storedBytes of the fragments that this run has written
-     * @param warmFiles that have changed within the age of their rule
-     * @param smallFiles that are smaller than the size of their rule
-     * @param refusedFiles with the directories that may not be listed
-     * @param rootOnlyFiles those of the refused files that the role root could pack, although the
-     *     user may write them
-     * @param failures the first ones, each with its path
+     * @param dataBytes size of the chunks that this run has packed or deduplicated
+     * @param storedBytes size of the fragments that this run has written
+     * @param warmFiles files that changed more recently than their rule's minimum age
+     * @param smallFiles files below their rule's minimum size
+     * @param refusedFiles files for which permission was denied, plus directories that may not be
+     *     listed
+     * @param rootOnlyFiles those refused files that the user may write, but only the role root can
+     *     pack
+     * @param failures the first failures, each with its path
      */
     record RunSummary(
             long packedChunks,
@@ -49,7 +53,7 @@ final class PackTally {
             long rootOnlyFiles,
             long failedFiles,
             List<String> failures) {
-        /** The work after an earlier summary of the same run. */
+        /** Returns the work done since an earlier summary of the same run. */
         PackRunCounts.Builder since(RunSummary before) {
             return PackRunCounts.newBuilder()
                     .setChunks(

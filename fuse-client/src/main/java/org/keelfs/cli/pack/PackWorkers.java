@@ -13,8 +13,9 @@ import org.keelfs.client.pack.PackImage;
 import org.keelfs.client.pack.Packer;
 
 /**
- * Threads that pack one chunk each. A further chunk waits for a free image, which bounds the
- * memory. Used by one thread.
+ * A pool of threads that each convert one chunk at a time to an erasure-coded chunk (pack). Each
+ * task needs a buffer ({@code PackImage}), and the next chunk waits until one is free, which bounds
+ * memory use. Used by one thread.
  */
 public final class PackWorkers implements AutoCloseable {
     private final Packer packer;
@@ -33,7 +34,8 @@ public final class PackWorkers implements AutoCloseable {
     }
 
     /**
-     * Waits for an image, which has to go to {@link #start}. Throws the first failure of a task.
+     * Waits for a free image, which the caller must pass to {@link #start}. Throws the first
+     * failure of a task, if there is one.
      */
     public PackImage take() {
         throwFailure();

@@ -7,7 +7,7 @@ import org.keelfs.cli.session.UnitOptions;
 import org.keelfs.model.ErasureCode;
 import picocli.CommandLine.Option;
 
-/** The options that choose the form of packs. */
+/** The options that choose the erasure code and the compression of erasure-coded chunks (packs). */
 public final class ParityOptions {
     @Option(
             names = "--parity",
@@ -20,7 +20,9 @@ public final class ParityOptions {
     @Option(names = "--lz4", description = "Compress; needs --parity.")
     boolean lz4;
 
-    /** Null: no code is given. Then {@code --lz4} is refused. */
+    /**
+     * Returns the erasure code, or null if none was given, in which case {@code --lz4} is rejected.
+     */
     public @Nullable ErasureCode code() {
         refuseAlone(lz4, "--lz4");
         return code;

@@ -10,9 +10,12 @@ import org.keelfs.model.ErasureCode;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** The options that make a rule. */
+/** The command-line options that define a {@link PackRule}. */
 final class RuleOptions {
-    /** The labels and the index of a smaller pack would take much of the saving. */
+    /**
+     * The default minimum size. In a smaller erasure-coded chunk (pack), the labels and the index
+     * would consume much of the saving.
+     */
     private static final long MIN_SIZE_BYTES = 1 << 20;
 
     @Mixin ParityOptions parity = new ParityOptions();
@@ -43,7 +46,10 @@ final class RuleOptions {
             description = "Chunks with less data keep their replicas; default: 1M.")
     @Nullable Long minSizeBytes;
 
-    /** Null: no code is given. Then all other options are refused. */
+    /**
+     * Builds the rule. Returns null if no erasure code was given, in which case all other options
+     * are rejected.
+     */
     @Nullable PackRule rule(String directory, Duration defaultAfter) {
         parity.refuseAlone(afterMs != null, "--after");
         parity.refuseAlone(!dedup.isEmpty(), "--dedup");

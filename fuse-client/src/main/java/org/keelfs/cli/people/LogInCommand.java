@@ -104,9 +104,9 @@ public final class LogInCommand implements Callable<Integer> {
     }
 
     /**
-     * After a reset of her password, this device may have the last secret of a private volume. A
-     * logout would delete it. An outdated secret stays out: it would replace the right one on her
-     * other devices.
+     * Adds to the wallet the secrets of private volumes that only this device has. After a password
+     * reset, the device may hold the last copy, which a logout would delete. An outdated secret is
+     * not added, because it would replace the correct one on the user's other devices.
      */
     private static void saveOwnSecrets(
             LoginClient client, LoginClient.OpenWallet present, LoginFiles files)

@@ -8,11 +8,14 @@ import org.keelfs.wire.proto.PeopleProto.ChangePeopleRequest;
 import org.keelfs.wire.proto.PeopleProto.PeopleAction;
 import picocli.CommandLine.Mixin;
 
-/** A command that sends one change to the metadata server. */
+/**
+ * Base class of commands that send one change of users, groups, roles or hosts to the metadata
+ * server.
+ */
 abstract class PeopleChange implements Callable<Integer> {
     @Mixin AdminOptions admin = new AdminOptions();
 
-    /** The help of a command that takes a right away. */
+    /** Help text for commands that revoke a permission. */
     static final String LOSS =
             "Mounts that lose a right are evicted, and lose their unsent changes.";
 

@@ -12,9 +12,9 @@ import org.keelfs.report.PeopleReport;
 import picocli.CommandLine.Mixin;
 
 /**
- * A command that prints a table, or JSON.
+ * Base class of commands that list users, groups, roles or hosts, as a table or as JSON.
  *
- * @param <T> one line
+ * @param <T> the type of one row
  */
 abstract class PeopleListing<T> implements Callable<Integer> {
     @Mixin AdminOptions admin = new AdminOptions();

@@ -21,7 +21,7 @@ import picocli.CommandLine.Option;
 
 /** The options of the commands that print a token for a user. */
 final class TokenOptions {
-    /** As the message allows. */
+    /** The limit imposed by the request message. */
     private static final int VOLUMES_MAX = 16;
 
     @Mixin AdminOptions admin = new AdminOptions();

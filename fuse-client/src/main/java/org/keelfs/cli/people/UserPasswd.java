@@ -69,11 +69,12 @@ final class UserPasswd implements Callable<Integer> {
         var client = new LoginClient(LoginFiles.ofThisUser().address());
         LoginClient.OpenWallet wallet = client.open(passwordFile);
         LoginSecret next = client.secretOf(SecretInput.newLoginPassword(newPasswordFile));
-        // The old password opens the old wallet, and so the old code.
+        // Generate a new recovery code, because the old password decrypts the old wallet, which
+        // contains the old code.
         byte[] code = OneTimeSecret.random().bytes();
         WalletValue content =
                 wallet.content().toBuilder().setRecoveryCode(ByteString.copyFrom(code)).build();
-        // First, because the answer of the server can be lost.
+        // Print the code first, because the server's reply can be lost.
         System.err.printf(
                 "recovery code: %s%nIt belongs to the new password. Keep it on paper.%n",
                 TypedSecrets.format(code));

@@ -55,7 +55,8 @@ final class UserRecover implements Callable<Integer> {
             LoginClient.OpenWallet present = client.open(passwordFile);
             WalletValue wallet = present.content();
             for (var old : client.recovered(present, code).getSecretsList()) {
-                // The volume may be gone, or she may have got a new secret since.
+                // The volume may have been removed, or the user may have received a new secret
+                // since.
                 ByteString slot = server.readKeys(old.getVolume()).getSlot();
                 for (String text : List.of(old.getPassword(), old.getNextPassword())) {
                     if (SlotSecret.parse(text) instanceof SlotSecret secret

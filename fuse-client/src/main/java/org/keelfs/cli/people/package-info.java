@@ -1,4 +1,6 @@
-/** Commands about users, groups, roles and the rights of hosts, and the login of a person. */
+/**
+ * Commands that manage users, groups, roles and host permissions, and that log a user in and out.
+ */
 @NullMarked
 package org.keelfs.cli.people;
 

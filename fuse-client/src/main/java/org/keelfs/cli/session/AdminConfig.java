@@ -4,13 +4,13 @@ import java.nio.file.Path;
 import org.keelfs.config.Setting;
 
 /**
- * Address of the metadata server and the certificate of an administrator.
+ * The address of the metadata server and the certificate of an administrator.
  *
- * @param metadataHost of the metadata server
- * @param metadataPort of the metadata server
- * @param ca certificate of the cluster's authority
+ * @param metadataHost host of the metadata server
+ * @param metadataPort port of the metadata server
+ * @param ca certificate of the cluster's CA
  * @param cert certificate with the role ADMIN
- * @param key of that certificate
+ * @param key private key of that certificate
  */
 public record AdminConfig(
         @Setting(doc = "Host of the metadata server.", value = "127.0.0.1") String metadataHost,

@@ -62,14 +62,19 @@ import org.keelfs.wire.proto.SnapshotProto.SnapshotRequest;
 import org.keelfs.wire.proto.VolumesProto.VolumeChangeReply;
 import org.keelfs.wire.proto.VolumesProto.VolumeRemoveRequest;
 
-/** Calls of an administrator to the leading metadata server, one at a time. */
+/**
+ * A connection over which commands make administrative calls to the leader of the metadata servers,
+ * one call at a time. It finds the leader and retries a call after a failover. A call may therefore
+ * be executed twice, so the methods that create or remove something recognize the effect of their
+ * own first attempt.
+ */
 public final class AdminConnection implements AutoCloseable {
     private static final long CALL_TIMEOUT_MS = 10_000;
 
     /** Timeout for calls that count all chunks. 10 million chunks take a minute. */
     private static final long COUNT_TIMEOUT_MS = 600_000;
 
-    /** Broken connections that one call survives. */
+    /** How many times one call is retried after a broken connection. */
     private static final int REPEATS_MAX = 10;
 
     private static final int COUNTED_LOOKS = 100;
@@ -89,7 +94,7 @@ public final class AdminConnection implements AutoCloseable {
                         Role.PERSON));
     }
 
-    /** Finds the servers by these settings, but shows another certificate. */
+    /** Finds the servers with these settings, but authenticates with the given certificate. */
     public AdminConnection(AdminConfig config, TlsIdentity identity) throws IOException {
         transport = new RpcTransport(identity, RpcConfig.DEFAULT);
         server =
@@ -101,7 +106,7 @@ public final class AdminConnection implements AutoCloseable {
                         Thread::startVirtualThread);
     }
 
-    /** A connection of the person who has logged in. */
+    /** Returns a connection that authenticates as the logged-in user. */
     public static AdminConnection of(LoginFiles login) throws IOException {
         var _ = login.validUntil();
         ConfigFiles.Metadata server = login.server();
@@ -114,7 +119,10 @@ public final class AdminConnection implements AutoCloseable {
         return call(Rpcs.STATUS, StatusRequest.newBuilder().setRootHosts(true).build());
     }
 
-    /** The first count of the chunks ends some time after the server's start: waits for that. */
+    /**
+     * Returns the status, after waiting for the first count of the chunks, which finishes some time
+     * after the server starts.
+     */
     public StatusReply countedStatus() throws InterruptedException {
         StatusReply status = status();
         for (int i = 0; i < COUNTED_LOOKS && !status.getCounted(); i++) {
@@ -124,11 +132,12 @@ public final class AdminConnection implements AutoCloseable {
         return status;
     }
 
-    /** Throws if the answer is an error. */
+    /** Sends a volume request. Throws if the reply is an error. */
     public VolumeReply volume(VolumeRequest request) throws InterruptedException {
         VolumeReply reply = call(Rpcs.VOLUME, request);
         if (request.hasCreate() && reply.getErrno() == Errno.EEXIST.number()) {
-            // The old leader may have created it. The keyring is random, so it identifies the call.
+            // The previous leader may have created the volume for this call. The keyring is
+            // random, so it identifies the call.
             VolumeInfo wanted = request.getCreate();
             VolumeReply found =
                     volume(VolumeRequest.newBuilder().setInfo(wanted.getName()).build());
@@ -140,8 +149,8 @@ public final class AdminConnection implements AutoCloseable {
     }
 
     /**
-     * Removes a volume that existed a moment ago. An answer can be lost, so "no such volume" means
-     * done.
+     * Removes a volume that existed a moment ago. A reply can be lost, so "no such volume" is
+     * treated as success.
      */
     public VolumeChangeReply removeVolume(VolumeRemoveRequest request) throws InterruptedException {
         var reply = call(Rpcs.VOLUME_REMOVE, request);
@@ -151,7 +160,10 @@ public final class AdminConnection implements AutoCloseable {
         return reply;
     }
 
-    /** The server counts all chunks before it answers. */
+    /**
+     * Removes a storage node. This can be slow, because the server counts all chunks before it
+     * replies.
+     */
     public NodeReply removeNode(RemoveNodeRequest request) throws InterruptedException {
         List<NodeStatus> named =
                 status().getNodesList().stream()
@@ -163,7 +175,7 @@ public final class AdminConnection implements AutoCloseable {
                         .toList();
         var reply = call(Rpcs.REMOVE_NODE, request, COUNT_TIMEOUT_MS);
         if (reply.getErrno() == Errno.ENOENT.number() && named.size() == 1) {
-            // The old leader has removed the node, and its answer was lost.
+            // The previous leader removed the node, and its reply was lost.
             NodeStatus node = named.getFirst();
             return NodeReply.newBuilder()
                     .setNode(node.getNode())
@@ -174,7 +186,10 @@ public final class AdminConnection implements AutoCloseable {
         return Rpcs.REMOVE_NODE.orThrow(reply);
     }
 
-    /** The server counts the node's chunks before it answers. */
+    /**
+     * Changes a storage node. This can be slow, because the server counts the node's chunks before
+     * it replies.
+     */
     public NodeReply changeNode(ChangeNodeRequest request) throws InterruptedException {
         var reply = call(Rpcs.CHANGE_NODE, request, COUNT_TIMEOUT_MS);
         return Rpcs.CHANGE_NODE.orThrow(reply);
@@ -185,26 +200,28 @@ public final class AdminConnection implements AutoCloseable {
         return Rpcs.ACCEPT_NODE.orThrow(call(Rpcs.ACCEPT_NODE, request, COUNT_TIMEOUT_MS));
     }
 
-    /** The leader's last answer to FIND_LEADER; without a leader, that of any server. */
+    /**
+     * Returns the leader's last reply to FIND_LEADER or, if there is no leader, that of any server.
+     */
     public FindLeaderReply view() {
         return server.view();
     }
 
-    /** Host of the metadata server that answered last. */
+    /** The host of the metadata server that responded last. */
     public String host() {
         return server.host();
     }
 
     /**
-     * Fetches the diagnosis of the metadata server or of one mount, a ZIP file.
+     * Fetches the diagnostics of the metadata server or of one mount, as a ZIP file.
      *
-     * @param session of the mount; 0: the server
+     * @param session the mount's session, or 0 for the server itself
      */
     public byte[] diagnose(long session) throws InterruptedException {
         return diagnose(server, session);
     }
 
-    /** The same of a storage node. */
+    /** Fetches the diagnostics of a storage node, as a ZIP file. */
     public byte[] diagnose(NodeStatus node) throws InterruptedException {
         try (var connection =
                 transport.connectToNode(node.getName(), node.getHost(), node.getPort(), 1)) {
@@ -227,7 +244,7 @@ public final class AdminConnection implements AutoCloseable {
         callOrThrow(Rpcs.REVOKE, request);
     }
 
-    /** Changes users, groups, roles or hosts. Throws if the answer is an error. */
+    /** Changes users, groups, roles or hosts. Throws if the reply is an error. */
     public ChangePeopleReply changePeople(ChangePeopleRequest.Builder request)
             throws InterruptedException {
         if (Math.max(request.getNameBytes().size(), request.getGroupBytes().size())
@@ -274,12 +291,14 @@ public final class AdminConnection implements AutoCloseable {
         return call(Rpcs.WHO_AM_I, WhoAmIRequest.getDefaultInstance());
     }
 
-    /** The caller's slot and the members of a private volume. The reply may be an error. */
+    /**
+     * Returns the caller's key slot and the members of a private volume. The reply may be an error.
+     */
     public ReadKeysReply readKeys(String volume) throws InterruptedException {
         return call(Rpcs.READ_KEYS, ReadKeysRequest.newBuilder().setVolume(volume).build());
     }
 
-    /** Throws if the answer is an error. */
+    /** Changes the keys of a volume. Throws if the reply is an error. */
     public void changeKeys(ChangeKeysRequest.Builder request) throws InterruptedException {
         callOrThrow(Rpcs.CHANGE_KEYS, request.build());
     }
@@ -298,8 +317,9 @@ public final class AdminConnection implements AutoCloseable {
     }
 
     /**
-     * Removes a metadata server that was a member a moment ago. The leader may remove itself, so
-     * the answer can be lost: the call is repeated, and "no such member" then means done.
+     * Removes a metadata server that was a member a moment ago. The reply can be lost, because the
+     * leader may remove itself. The call is then retried, and "no such member" is treated as
+     * success.
      */
     public void removeMember(String name) throws InterruptedException {
         var request = RemoveMemberRequest.newBuilder().setName(name).build();
@@ -320,15 +340,16 @@ public final class AdminConnection implements AutoCloseable {
         return call(Rpcs.BACKUP, request, COUNT_TIMEOUT_MS);
     }
 
-    /** Waits until the server answers. Throws the last failure when the time is over. */
+    /** Waits until the server responds. Throws the last failure if the timeout expires. */
     public StatusReply awaitStatus(long timeoutMs) throws InterruptedException {
         return awaitStatus(timeoutMs, () -> {});
     }
 
     /**
-     * The same for a server that was just started.
+     * Waits until a server that was just started responds. Throws the last failure if the timeout
+     * expires.
      *
-     * @param check throws when the server has ended
+     * @param check throws if the server has terminated
      */
     public StatusReply awaitStatus(long timeoutMs, Runnable check) throws InterruptedException {
         long deadlineNs = System.nanoTime() + timeoutMs * 1_000_000;
@@ -345,7 +366,7 @@ public final class AdminConnection implements AutoCloseable {
         }
     }
 
-    /** Whether a server that still starts would fail a call in this way. */
+    /** Returns whether a server that is still starting would fail a call in this way. */
     public static boolean mayBeStarting(RpcException failure) {
         return switch (failure.status()) {
             case UNREACHABLE, DEADLINE, BUSY, NOT_LEADER -> true;
@@ -367,10 +388,10 @@ public final class AdminConnection implements AutoCloseable {
         return rpc.orThrow(call(rpc, request));
     }
 
-    /** Repeats the call after a failover. So a second execution of a call must do no harm. */
+    /** Makes a call, and retries it after a failover, so the call must be safe to execute twice. */
     private <Q extends Message, R extends Message> R call(Rpc<Q, R> method, Q body, long timeoutMs)
             throws InterruptedException {
-        // A snapshot waits for the suspension of a silent mount.
+        // A snapshot has to wait until an unresponsive mount is suspended.
         long busyMs = method == Rpcs.SNAPSHOT ? Deadlines.ATTEMPT_MAX_MS : CALL_TIMEOUT_MS;
         long busyUntilNs = System.nanoTime() + busyMs * 1_000_000;
         int broken = 0;
@@ -385,12 +406,16 @@ public final class AdminConnection implements AutoCloseable {
                     throw e;
                 }
             }
-            // A new leader answers BUSY to orders until its nodes have registered.
+            // A new leader replies BUSY to administrative requests until its nodes have
+            // registered.
             Poll.pause(Poll.INTERVAL);
         }
     }
 
-    /** A single server that has answered gets one repeat: it may be changing to a group. */
+    /**
+     * Returns how often a call is retried. A single server that has responded before gets one
+     * retry, because it may be converting to a group.
+     */
     private int repeatsMax() {
         FindLeaderReply view = view();
         return view.getGroup().isEmpty() ? Math.min(1, view.getMembersCount()) : REPEATS_MAX;
@@ -409,7 +434,7 @@ public final class AdminConnection implements AutoCloseable {
                 .toList();
     }
 
-    /** Creates or deletes a snapshot, or sets the schedule. Throws if the answer is an error. */
+    /** Creates or deletes a snapshot, or sets the schedule. Throws if the reply is an error. */
     public SnapshotReply changeSnapshots(SnapshotRequest.Builder request)
             throws InterruptedException {
         var reply = call(Rpcs.SNAPSHOT, request.build(), COUNT_TIMEOUT_MS);

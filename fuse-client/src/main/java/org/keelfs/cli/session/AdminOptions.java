@@ -39,7 +39,7 @@ public final class AdminOptions {
         return InstallPaths.of(dir);
     }
 
-    /** A connection to the metadata server. It connects with the first call. */
+    /** Returns a connection to the metadata server, which is established by the first call. */
     public AdminConnection connect() throws Exception {
         if (isPerson()) {
             throw new CliException(
@@ -50,8 +50,8 @@ public final class AdminOptions {
     }
 
     /**
-     * The same, or a connection of the person who has logged in, if she has no administrator's
-     * files and names none.
+     * Connects as an administrator, or as the logged-in user if that user has no administrator's
+     * files and specifies none.
      */
     public AdminConnection connectAsAdminOrPerson() throws Exception {
         if (isPerson()) {
@@ -86,7 +86,10 @@ public final class AdminOptions {
         return ConfigFile.load(config == null ? paths().admin() : config, AdminConfig.class);
     }
 
-    /** A connection with the administrator's files of a host. Null: this user cannot read them. */
+    /**
+     * Returns a connection that uses a host's administrator files, or null if this user cannot read
+     * them.
+     */
     public static @Nullable AdminConnection tryConnect(InstallPaths paths) throws IOException {
         AdminConfig found =
                 Files.isReadable(paths.admin())

@@ -18,8 +18,8 @@ import org.keelfs.client.mount.MountConfig;
 import org.keelfs.config.ConfigFile;
 
 /**
- * Configuration of a client from a file, the environment and the command line. The command line
- * wins.
+ * Builds a client's configuration from a file, the environment and the command line. The command
+ * line takes precedence.
  */
 public final class ClientSettings {
     /** The first volume of a cluster, and the default of commands. */
@@ -33,9 +33,10 @@ public final class ClientSettings {
     }
 
     /**
-     * The settings of the person who has logged in.
+     * Returns the settings of the logged-in user.
      *
-     * @param volume null: her only volume, or else "main"
+     * @param volume the volume, or null to use the user's only volume, or "main" if there is not
+     *     exactly one
      */
     public static ClientSettings of(LoginFiles login, @Nullable String volume) throws IOException {
         var _ = login.validUntil();
@@ -58,7 +59,8 @@ public final class ClientSettings {
         settings.set("key", login.key().toString());
         settings.set("password-file", login.secret(name).toString());
         settings.set("allow-other", "false");
-        // A login has no file of settings. Its host may have joined with a rack.
+        // A login has no settings file, so take the rack from the host, which may have specified
+        // one when it joined.
         Path host = InstallPaths.of(null).client();
         if (Files.isReadable(host) && System.getenv(ConfigFile.environmentName("rack")) == null) {
             settings.set("rack", ConfigFiles.setting(host, "rack"));
@@ -75,7 +77,7 @@ public final class ClientSettings {
     private static final Set<String> IGNORED =
             Set.of("defaults", "relatime", "auto", "noauto", "nofail", "_netdev");
 
-    /** Words of mount(8) that reverse another one. */
+    /** Options of mount(8) that negate another option. */
     private static final Map<String, String> OPPOSITES =
             Map.of(
                     "rw", "ro",
@@ -86,7 +88,8 @@ public final class ClientSettings {
                     "diratime", "nodiratime");
 
     /**
-     * Sets an option of {@code -o}: {@code key=value}, {@code key} for true, or a word of mount(8).
+     * Applies one {@code -o} option: {@code key=value}, {@code key} alone for true, or a standard
+     * option of mount(8).
      */
     public void setOption(String option) {
         String opposite = OPPOSITES.get(option);

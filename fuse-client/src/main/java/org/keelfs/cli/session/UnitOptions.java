@@ -7,7 +7,10 @@ import org.keelfs.model.ErasureCode;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
-/** Converters for options that take a time or a size, in the units of settings. */
+/**
+ * Converters for options that take a time or a size, with the same unit suffixes as configuration
+ * settings.
+ */
 public final class UnitOptions {
     private UnitOptions() {}
 
@@ -35,7 +38,7 @@ public final class UnitOptions {
         }
     }
 
-    /** The size of a part of a chunk, bytes. It may be zero. */
+    /** The size of a part of a chunk, in bytes. It may be zero. */
     public static final class PartSize implements ITypeConverter<Long> {
         @Override
         public Long convert(String text) {
@@ -43,7 +46,7 @@ public final class UnitOptions {
         }
     }
 
-    /** The size of a block device or a quota, bytes. */
+    /** The size of a block device or a quota, in bytes. */
     public static final class DeviceSize implements ITypeConverter<Long> {
         @Override
         public Long convert(String text) {
@@ -75,7 +78,10 @@ public final class UnitOptions {
         return Math.toIntExact(value / unit);
     }
 
-    /** The bound keeps the server's sums and conversions to nanoseconds from overflowing. */
+    /**
+     * Parses a positive quantity. The upper bound keeps the server's sums and conversions to
+     * nanoseconds from overflowing.
+     */
     private static long parse(Quantity quantity, String text, String max) {
         try {
             long value = quantity.parse(text);

@@ -21,17 +21,18 @@ import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.TlsIdentity;
 
 /**
- * A path that a user names: on a mount of this host, or else from the root of a volume. It need not
- * exist.
+ * A path given on the command line, either through a mount of this host or relative to the root of
+ * a volume. It need not exist.
  *
- * @param names from the root of the volume
- * @param mount null for a path from the root of a volume
+ * @param names the path components, starting at the root of the volume
+ * @param mount the mount that contains the path, or null if the path was given relative to the root
+ *     of a volume
  */
 public record VolumePath(List<Name> names, @Nullable VolumeMount mount) {
     /** The help text of an argument of {@link VolumeSession.Options#locate}. */
     public static final String HELP = "Path in the volume, or absolute path on a mount";
 
-    /** Follows the symbolic links that lead to a mount, and none in it. */
+    /** Parses a path. Symbolic links are followed on the way to a mount, but not inside it. */
     public static VolumePath parse(String text) throws IOException {
         if (text.isEmpty()) {
             throw new CliException(ExitCode.USAGE, "the path is empty");
@@ -57,8 +58,8 @@ public record VolumePath(List<Name> names, @Nullable VolumeMount mount) {
     }
 
     /**
-     * The path if the text is absolute, has no "..", and lies on a mount; else null. Touches no
-     * mount, which may hang.
+     * Returns the path if the text is absolute, contains no "..", and lies on a mount, and null
+     * otherwise. It does not access any mount, because a mount may hang.
      */
     public static @Nullable VolumePath onMount(String text) throws IOException {
         return text.startsWith("/") && !(text + "/").contains("/../")
@@ -76,7 +77,8 @@ public record VolumePath(List<Name> names, @Nullable VolumeMount mount) {
     }
 
     /**
-     * The text is taken as a path in the volume. Warns if it looks like another path on a mount.
+     * Warns if a text that is being interpreted as a path in the volume also looks like a path on a
+     * mount, where it would mean something else.
      */
     public static void warnIfOnMount(String text) throws IOException {
         VolumePath local =
@@ -93,7 +95,7 @@ public record VolumePath(List<Name> names, @Nullable VolumeMount mount) {
     }
 
     /**
-     * The volume of the mount, else the named one.
+     * Returns the volume of the mount or, if the path is not on a mount, the named volume.
      *
      * @param named the value of {@code --volume}
      * @throws CliException if the two differ
@@ -109,9 +111,9 @@ public record VolumePath(List<Name> names, @Nullable VolumeMount mount) {
     }
 
     /**
-     * Refuses a mount of another cluster, which may have a volume and a path of the same names.
+     * Rejects a mount of another cluster, which may have a volume and a path with the same names.
      *
-     * @param ca the certificate authority of the cluster that the command uses
+     * @param ca the CA certificate of the cluster that the command uses
      */
     public void requireCluster(Path ca) throws IOException {
         if (mount == null) {
@@ -144,7 +146,7 @@ public record VolumePath(List<Name> names, @Nullable VolumeMount mount) {
         return names.stream().map(Name::toString).collect(Collectors.joining("/", "/", ""));
     }
 
-    /** Another path of this volume, in the form that the user has chosen. */
+    /** Formats another path of this volume in the same form as the user gave this one. */
     public String show(List<Name> other) {
         String text = text(other);
         if (mount == null) {

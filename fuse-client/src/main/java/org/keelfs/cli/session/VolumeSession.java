@@ -40,7 +40,11 @@ import org.keelfs.wire.proto.PeopleProto.NamedId;
 import org.keelfs.wire.proto.PeopleProto.ResolveNamesRequest;
 import picocli.CommandLine.Option;
 
-/** A client without a mount, for one command. */
+/**
+ * A file system client that a command runs in its own process, so that it can work on the files of
+ * a volume without a mount. It has its own session at the metadata server, and makes its calls as
+ * the user who runs the command. Closing it flushes all changes.
+ */
 public final class VolumeSession implements AutoCloseable {
     private static final int UMASK = 022;
 
@@ -109,12 +113,15 @@ public final class VolumeSession implements AutoCloseable {
             return arguments;
         }
 
-        /** Whether the command would use the login of a person. */
+        /** Whether the command would authenticate with a user's login. */
         public boolean usesLogin() {
             return config == null && dir == null && LoginFiles.ofThisUser().isLoggedIn();
         }
 
-        /** The same options for a volume of this host, without the login of a person. */
+        /**
+         * Returns a copy of these options for another volume, which uses this host's configuration
+         * rather than a user's login.
+         */
         public Options ofHost(String name) {
             var other = new Options();
             other.config = paths().client();
@@ -123,17 +130,17 @@ public final class VolumeSession implements AutoCloseable {
             return other;
         }
 
-        /** The settings, for a use without a session. */
+        /** Returns the client settings, for use without a session. */
         public MountConfig hostSettings() throws IOException {
             ClientSettings settings = settings(Map.of());
-            // The setting is required, but only a session keeps a state.
+            // The setting is mandatory, but only a session stores state, so any path will do.
             settings.set("state-dir", paths().client().toString());
             return settings.conclude();
         }
 
         /**
-         * A connection that needs no key of the volume: with the login, else with the
-         * administrator's files, else as this host.
+         * Opens a connection that does not need the volume's key. It authenticates with the user's
+         * login, or else with the administrator's files, or else as this host.
          */
         public VolumeConnection connect() throws IOException {
             AdminConnection admin =
@@ -161,14 +168,17 @@ public final class VolumeSession implements AutoCloseable {
                     host.volume());
         }
 
-        /** The given options, each behind a space, for a command that a message suggests. */
+        /**
+         * Returns the given options, each preceded by a space, for use in a command that a message
+         * suggests.
+         */
         public String words() {
             return (dir == null ? "" : " --dir " + dir)
                     + (config == null ? "" : " --config " + config)
                     + (volume == null ? "" : " --volume " + volume);
         }
 
-        /** The same options for the volume of a path. */
+        /** Returns a copy of these options for the volume that contains a path. */
         public Options of(VolumePath path) throws IOException {
             var other = new Options();
             other.dir = dir;
@@ -183,9 +193,9 @@ public final class VolumeSession implements AutoCloseable {
         }
 
         /**
-         * Turns an absolute path on a mount into a path in its volume, and makes these options name
-         * that volume. A path that exists in the volume of the options stays as it is: a volume
-         * that is mounted on /home may have a directory /home.
+         * Converts an absolute path on a mount into a path in its volume, and points these options
+         * at that volume. A path that exists in the currently selected volume is left as it is,
+         * because a volume that is mounted on /home may itself have a directory /home.
          */
         public String locate(String text) throws IOException {
             VolumePath path = VolumePath.onMount(text);
@@ -203,7 +213,7 @@ public final class VolumeSession implements AutoCloseable {
             try {
                 session = open();
             } catch (RuntimeException e) {
-                // The user may have no right to the default volume, or there is none.
+                // The user may have no permission for the default volume, or there may be none.
                 if (List.of(ExitCode.NOT_FOUND, ExitCode.REFUSED, ExitCode.USAGE)
                         .contains(ExitCode.of(e))) {
                     return false;
@@ -272,11 +282,11 @@ public final class VolumeSession implements AutoCloseable {
         private VolumeSession open(ClientKind kind, String purpose, Map<String, String> overrides)
                 throws IOException {
             ClientSettings settings = settings(overrides);
-            // Each command has an identity of its own: several commands may run at once, and beside
-            // mounts.
+            // Each command needs its own identity, because several commands and mounts may run at
+            // once.
             Path stateDir = Files.createTempDirectory("keelfs-client-");
             settings.set("state-dir", stateDir.toString());
-            // At the end of the process, also by Ctrl-C.
+            // Clean up when the process exits, including after Ctrl-C.
             Runtime.getRuntime().addShutdownHook(new Thread(() -> remove(stateDir)));
             ClientStack stack = ClientStack.open(settings.conclude(), kind, purpose);
             Runtime.getRuntime().addShutdownHook(new Thread(stack::abandon));
@@ -293,7 +303,8 @@ public final class VolumeSession implements AutoCloseable {
     }
 
     /**
-     * Adds to an I/O error why a node cannot be reached by QUIC. A timeout does not name a cause.
+     * Adds to an I/O error the reason why a node is unreachable over QUIC, because a timeout alone
+     * does not reveal the cause.
      */
     public FsException explained(FsException error) {
         String failure = stack.quicFailure();
@@ -355,7 +366,7 @@ public final class VolumeSession implements AutoCloseable {
         return stack.chunkMaps();
     }
 
-    /** Tells the metadata server what a packer does, for the dashboard. */
+    /** Reports the progress of an erasure coding run to the metadata server, for the dashboard. */
     public void reportPackRun(Supplier<PackRunCounts> counts) {
         stack.inspector().reportPackRun(counts);
     }
@@ -365,7 +376,10 @@ public final class VolumeSession implements AutoCloseable {
         return stack.packer();
     }
 
-    /** Whether the server lets this session write a file. It lets the owner write with any mode. */
+    /**
+     * Returns whether the server would let this session write a file. The server lets the owner
+     * write regardless of the mode.
+     */
     public boolean mayWrite(Attributes file) {
         SessionRights rights = stack.fileSystem().rights();
         return (rights.role() != VolumeRole.READER && rights.hasUid(file.uid()))

@@ -47,7 +47,7 @@ final class DiffCommand implements Callable<Integer> {
 
     @Mixin final JsonOption.Lines json = new JsonOption.Lines();
 
-    /** As {@link InodeChange}. */
+    /** The JSON form of an {@link InodeChange}. */
     record ListedChange(
             long inode,
             String type,
@@ -88,7 +88,7 @@ final class DiffCommand implements Callable<Integer> {
                                 }
                             });
         } catch (CancellationException _) {
-            // CheckedOutput tells a closed pipe from a full disk.
+            // Writing failed. CheckedOutput distinguishes a closed pipe from a full disk.
         }
         return ExitCode.OK;
     }

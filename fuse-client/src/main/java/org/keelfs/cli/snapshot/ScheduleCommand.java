@@ -26,7 +26,7 @@ import picocli.CommandLine.Option;
             "It deletes only snapshots that it has made, and only after a new one."
         })
 final class ScheduleCommand implements Callable<Integer> {
-    /** The limit of the request. */
+    /** The limit imposed by the request message. */
     private static final int KEEP_BYTES_MAX = 255;
 
     @Mixin VolumeSession.Options options = new VolumeSession.Options();
@@ -44,8 +44,8 @@ final class ScheduleCommand implements Callable<Integer> {
     @Mixin final JsonOption json = new JsonOption();
 
     /**
-     * @param keep null: the volume has no schedule
-     * @param failure of the last attempt, or null
+     * @param keep the schedule, or null if the volume has none
+     * @param failure why the last attempt failed, or null if it did not
      */
     private record ShownSchedule(String volume, @Nullable String keep, @Nullable String failure) {}
 

@@ -38,14 +38,15 @@ import picocli.CommandLine.Parameters;
             ScheduleCommand.class
         })
 public final class SnapshotCommand {
-    /** The limit of a name in a request. */
+    /** The maximum length of a name in a request. */
     private static final int NAME_BYTES_MAX = 255;
 
     /**
      * A snapshot in the output.
      *
-     * @param created in UTC
-     * @param heldBytes an upper bound for one replica; null: not counted
+     * @param created the creation time, in UTC
+     * @param heldBytes an upper bound on the space that it holds, for one replica, or null if this
+     *     was not counted
      */
     record ListedSnapshot(
             String name,

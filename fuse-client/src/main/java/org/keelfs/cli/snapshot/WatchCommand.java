@@ -36,7 +36,9 @@ import picocli.CommandLine.Parameters;
             "The events are create, remove, rename, exchange, write and attributes. The line 'lost' says that some are missing."
         })
 public final class WatchCommand implements Callable<Integer> {
-    /** Pause after an answer without events. A mount holds changes back for longer. */
+    /**
+     * Pause after a reply without events. A mount buffers its changes for longer than this anyway.
+     */
     private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(200);
 
     @Mixin VolumeSession.Options options = new VolumeSession.Options();
@@ -48,7 +50,7 @@ public final class WatchCommand implements Callable<Integer> {
 
     @Mixin final JsonOption.Lines json = new JsonOption.Lines();
 
-    /** As {@link VolumeEvent}. */
+    /** The JSON form of a {@link VolumeEvent}. */
     record ListedEvent(
             String event,
             String path,
@@ -84,7 +86,7 @@ public final class WatchCommand implements Callable<Integer> {
         return ExitCode.OK;
     }
 
-    /** Waits for events, also while no server answers. */
+    /** Waits for events, and keeps waiting while no server responds. */
     private static List<VolumeEvent> await(Supplier<List<VolumeEvent>> events) {
         boolean warned = false;
         while (true) {

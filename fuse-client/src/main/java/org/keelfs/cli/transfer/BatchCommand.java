@@ -39,10 +39,16 @@ import picocli.CommandLine.Parameters;
             "The lines are: mkdir PATH, create PATH, unlink PATH, rmdir PATH, rename OLD NEW, noreplace OLD NEW, exchange ONE OTHER, link OLD NEW, symlink TARGET NEW. \\xHH stands for any byte."
         })
 public final class BatchCommand implements Callable<Integer> {
-    /** All lines are read before the first change. This many fit into the heap. */
+    /**
+     * The maximum input size. The whole input is read before the first change, and this much fits
+     * into the heap.
+     */
     private static final int FILE_BYTES_MAX = 16 << 20;
 
-    /** Changes between two waits for the server's log. Only durable results are printed. */
+    /**
+     * The number of changes between two syncs. Results are printed only once they are durable in
+     * the server's log.
+     */
     private static final int GROUP_CHANGES = 4096;
 
     /** After these errors the outcome of a change is unknown. */

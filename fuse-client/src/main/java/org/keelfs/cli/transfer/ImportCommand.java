@@ -31,8 +31,8 @@ import picocli.CommandLine.Parameters;
                 "Copies a tar stream or a local directory into a volume, without a mount. Run it again after an interruption.")
 public final class ImportCommand implements Callable<Integer> {
     /**
-     * Files at a time. A worker waits for the source's disk, or for the nodes when it replaces a
-     * file.
+     * The number of files copied concurrently. A worker waits for the source disk or, when it
+     * replaces a file, for the storage nodes.
      */
     private static final int WORKERS = 16;
 
@@ -100,7 +100,10 @@ public final class ImportCommand implements Callable<Integer> {
                 WORKERS, Thread.ofPlatform().daemon().name("keelfs-import-", 1).factory());
     }
 
-    /** A path of a mount would become a chain of new directories in the volume. */
+    /**
+     * Rejects a target in a snapshot or on a mount. The path of a mount would be created as a chain
+     * of new directories in the volume.
+     */
     private void requireTargetInVolume() throws IOException {
         List<Name> names = VolumeFiles.components(to);
         if (names.indexOf(Name.SNAPSHOTS) == 0) {

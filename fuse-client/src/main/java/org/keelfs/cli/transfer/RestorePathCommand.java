@@ -59,7 +59,10 @@ import picocli.CommandLine.Parameters;
             "If the target exists, it takes a snapshot first, so that you can undo this. Other users remove nothing."
         })
 public final class RestorePathCommand implements Callable<Integer> {
-    /** Each clone waits for the nodes and for the server's log. Many at once share the syncs. */
+    /**
+     * The number of concurrent clones. Each clone waits for the nodes and for the server's log, so
+     * running many at once lets them share syncs.
+     */
     private static final int WORKERS = 64;
 
     private static final DateTimeFormatter UNDO_NAME =
@@ -102,7 +105,7 @@ public final class RestorePathCommand implements Callable<Integer> {
             return ExitCode.OK;
         } catch (RuntimeException e) {
             if (InterruptNotice.isEnding()) {
-                return ExitCode.FAILURE; // The process ends with the code of the signal.
+                return ExitCode.FAILURE; // The process exits with the signal's code.
             }
             throw e;
         }
@@ -216,7 +219,10 @@ public final class RestorePathCommand implements Callable<Integer> {
                 WORKERS, Thread.ofPlatform().daemon().name("keelfs-restore-", 1).factory());
     }
 
-    /** Two clusters may have volumes and snapshots of the same names. */
+    /**
+     * Rejects a mount of another cluster, which may have a volume and a snapshot with the same
+     * names.
+     */
     private void requireSameCluster(VolumePath source, Attributes root) throws IOException {
         if (source.mount() instanceof MountTable.VolumeMount mount
                 && mount.root().getNameCount() == 0) {
@@ -231,7 +237,7 @@ public final class RestorePathCommand implements Callable<Integer> {
         }
     }
 
-    /** Refuses a bad order before anything changes. Returns whether the target exists. */
+    /** Rejects an invalid request before anything changes. Returns whether the target exists. */
     private boolean check(Volume old, VolumePath source, Volume live, VolumePath target) {
         Attributes then = old.find(EntryPath.of(source.names()));
         if (then == null) {

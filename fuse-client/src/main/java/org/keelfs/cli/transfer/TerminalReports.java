@@ -8,7 +8,10 @@ import org.keelfs.client.transfer.TransferReport;
 final class TerminalReports {
     private TerminalReports() {}
 
-    /** After Ctrl-C the report is silent: each entry that was begun fails with the session. */
+    /**
+     * Creates the report of a command. It prints nothing after Ctrl-C, because every entry in
+     * progress then fails as the session closes.
+     */
     static TransferReport of(String command) {
         return new TransferReport(
                 line -> {

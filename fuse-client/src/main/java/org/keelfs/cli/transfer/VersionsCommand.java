@@ -45,9 +45,9 @@ public final class VersionsCommand implements Callable<Integer> {
     @Mixin final JsonOption json = new JsonOption();
 
     /**
-     * A line of the output. Size and mtime are null without a file.
+     * A line of the output. Size and mtime are null if the file does not exist.
      *
-     * @param snapshot null: the live volume
+     * @param snapshot the snapshot's name, or null for the live volume
      * @param change added, contents, attributes, removed, or {@value #REFUSED}
      */
     record ListedVersion(
@@ -147,7 +147,7 @@ public final class VersionsCommand implements Callable<Integer> {
         }
     }
 
-    /** Null: nothing differs. */
+    /** Returns how the file differs from its previous version, or null if it does not. */
     private static @Nullable String change(
             FileComparison files, @Nullable Attributes last, @Nullable Attributes found) {
         if (last == null) {

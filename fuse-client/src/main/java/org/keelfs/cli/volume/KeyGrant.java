@@ -16,10 +16,10 @@ import org.keelfs.wire.proto.PeopleProto.KeySlot;
 import org.keelfs.wire.proto.PeopleProto.WalletValue;
 
 /**
- * The key of a volume for one person.
+ * The key of a volume, encrypted for one user.
  *
- * @param slot for the metadata server
- * @param secret opens the slot; for her wallet
+ * @param slot the encrypted key, which the metadata server stores
+ * @param secret the secret that decrypts the slot, which goes into the user's wallet
  */
 public record KeyGrant(KeySlot slot, WalletValue.Secret secret) {
     /** The description of the option that names the volume's password. */

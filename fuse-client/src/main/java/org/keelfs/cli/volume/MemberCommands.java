@@ -23,7 +23,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** The commands on the members of a private volume. */
+/** The commands that manage the members of a private volume. */
 final class MemberCommands {
     private static final String VOLUME = "Name of the private volume.";
 
@@ -53,7 +53,8 @@ final class MemberCommands {
                             "the owner stays a member; `keelfs volume remove` deletes the volume");
                 }
                 if (!change.revoke(user)) {
-                    // An interrupted revocation still has to wait.
+                    // This may be the retry of an interrupted revocation, which still has to wait
+                    // for the mounts.
                     volume.awaitMounts();
                     throw new CliException(
                             ExitCode.NOT_FOUND,
@@ -119,7 +120,8 @@ final class MemberCommands {
         @Mixin final JsonOption json = new JsonOption();
 
         /**
-         * @param needsGrant the owner's keys lack her secret, so the next revocation would drop her
+         * @param needsGrant whether the owner's keys lack this member's secret, so that the next
+         *     revocation would drop the member
          */
         private record ListedMember(String user, String role, boolean needsGrant) {}
 
@@ -143,7 +145,10 @@ final class MemberCommands {
             return ExitCode.OK;
         }
 
-        /** The owner's own list comes first: a server could hide a member who gets each new key. */
+        /**
+         * Lists the members, starting from the list in the owner's own keys, because a server could
+         * hide a member who receives each new key.
+         */
         private static List<ListedMember> list(PrivateVolume volume)
                 throws IOException, InterruptedException {
             ReadKeysReply present = volume.read();

@@ -23,21 +23,29 @@ import org.keelfs.wire.proto.KeysProto.NewPrivateVolume;
 import org.keelfs.wire.proto.KeysProto.ReadKeysReply;
 import org.keelfs.wire.proto.PeopleProto.WalletValue;
 
-/** The steps of the commands on a private volume, for the person who has logged in. */
+/**
+ * Implements the commands that manage a private volume, on behalf of the logged-in user. Such a
+ * volume has no password: each member has a key slot at the metadata server, encrypted under a
+ * secret in that member's wallet. The methods update the slots, the wallet and this device's files
+ * in an order that survives an interruption.
+ */
 record PrivateVolume(LoginFiles files, AdminConnection server, String name)
         implements AutoCloseable {
-    /** A live mount renews within a third of this time. */
+    /**
+     * How long to wait for mounts to adopt a new key. A live mount renews within a third of this
+     * time.
+     */
     private static final long MOUNTS_NS = TimeUnit.SECONDS.toNanos(60);
 
-    /** Connects. */
+    /** Connects with the current user's login. */
     static PrivateVolume of(String name) throws IOException {
         LoginFiles files = LoginFiles.ofThisUser();
         return new PrivateVolume(files, AdminConnection.of(files), name);
     }
 
     /**
-     * Makes the volume. This device gets the secret last. So no file is ever written under a secret
-     * that the wallet lacks.
+     * Creates the volume. The secret is stored on this device last, so that no file is ever written
+     * under a secret that is missing from the wallet.
      */
     void create(int replicas, int chunkBytes, @Nullable Path passwordFile)
             throws IOException, InterruptedException {
@@ -74,7 +82,7 @@ record PrivateVolume(LoginFiles files, AdminConnection server, String name)
         return ChangeKeysRequest.newBuilder().setVolume(name);
     }
 
-    /** The present state. Throws unless she is a member. */
+    /** Reads the current key state from the server. Throws unless the user is a member. */
     ReadKeysReply read() throws InterruptedException {
         ReadKeysReply reply = server.readKeys(name);
         if (reply.getErrno() != 0) {
@@ -87,7 +95,7 @@ record PrivateVolume(LoginFiles files, AdminConnection server, String name)
         return present.getOwner().equals(files.address().user());
     }
 
-    /** Her keys. Null: this device has no secret that opens them. */
+    /** Decrypts the user's keys. Returns null if this device has no secret that opens them. */
     @Nullable PrivateKeys tryOpen(ReadKeysReply present) throws IOException {
         SlotSecret secret = files.privateSecret(name);
         return secret == null ? null : secret.open(present.getSlot(), name);
@@ -121,7 +129,7 @@ record PrivateVolume(LoginFiles files, AdminConnection server, String name)
                 files.seen(name).generation(keys));
     }
 
-    /** Sends a change, and says who else has lost her slot. */
+    /** Sends a change, and reports any other users who lost their key slots through it. */
     void commit(SlotChange next) throws InterruptedException {
         server.changeKeys(change().setSet(next.request()));
         files.seen(name).note(next.next());
@@ -136,8 +144,8 @@ record PrivateVolume(LoginFiles files, AdminConnection server, String name)
     }
 
     /**
-     * Gives the owner a new secret and a new seed, and drops all other members. The wallet has both
-     * secrets meanwhile. So a second run finds the key after an interruption.
+     * Gives the owner a new secret and a new seed, and drops all other members. During the change
+     * the wallet holds both secrets, so that a second run can find the key after an interruption.
      */
     void replaceSecret(@Nullable Path passwordFile) throws IOException, InterruptedException {
         ReadKeysReply present = read();
@@ -154,7 +162,8 @@ record PrivateVolume(LoginFiles files, AdminConnection server, String name)
             wallet = client.open(wallet.secret());
         }
         var _ = begin(present);
-        // The secret of an earlier run may be older than the present password.
+        // Generate a fresh secret, because that of an earlier run may predate the current
+        // password.
         var secret = SlotSecret.random();
         var both =
                 Wallets.with(
@@ -164,7 +173,8 @@ record PrivateVolume(LoginFiles files, AdminConnection server, String name)
                         .toBuilder();
         both.getSecretsBuilder(0).setNextPassword(secret.text());
         if (unfinished != null) {
-            // That run may still arrive at the server. It fails when the slot is another one.
+            // The earlier run's request may still reach the server. Change the slot, so that it
+            // fails.
             commit(begin(present));
             present = read();
         }
@@ -178,7 +188,7 @@ record PrivateVolume(LoginFiles files, AdminConnection server, String name)
         keep(client, client.open(wallet.secret()), secret);
     }
 
-    /** Returns when no mount writes under an older generation. */
+    /** Waits until no mount writes under an older key generation. */
     void awaitMounts() throws InterruptedException {
         long deadlineNs = System.nanoTime() + MOUNTS_NS;
         boolean said = false;
@@ -198,7 +208,7 @@ record PrivateVolume(LoginFiles files, AdminConnection server, String name)
         }
     }
 
-    /** Makes a slot for an owner who has lost her secret, and returns its secret. */
+    /** Creates a key slot for an owner who has lost their secret, and returns the slot's secret. */
     SlotSecret offer(ReadKeysReply present) throws IOException, InterruptedException {
         var secret = SlotSecret.random();
         server.changeKeys(change().setOffer(secret.encrypt(open(present).forMember())));
@@ -206,10 +216,11 @@ record PrivateVolume(LoginFiles files, AdminConnection server, String name)
     }
 
     /**
-     * Puts the secret of a token into her wallet. An owner gets a secret that the giver does not
-     * know.
+     * Adds the secret of a token to the user's wallet. An owner instead gets a new secret, which
+     * the member who issued the token does not know.
      *
-     * @param replaces whether this device may know another private volume of the name
+     * @param replaces whether to proceed even if this device knows another private volume of the
+     *     same name
      */
     void accept(SlotSecret token, boolean replaces, @Nullable Path passwordFile)
             throws IOException, InterruptedException {

@@ -16,8 +16,10 @@ import org.keelfs.wire.proto.KeysProto.SetSlots;
 import org.keelfs.wire.proto.MetadataProto.RoleValue;
 
 /**
- * The owner's next change of the slots of a private volume. No call leaves this class. The server's
- * word can take members away, and can never add one.
+ * Computes the owner's next change to the key slots of a private volume: who remains a member, and
+ * whether a new key generation is needed. The member list comes from the owner's own encrypted
+ * keys, so what the server reports can remove members but never add one. This class makes no remote
+ * calls.
  */
 final class SlotChange {
     private final ReadKeysReply present;
@@ -34,8 +36,8 @@ final class SlotChange {
     /**
      * Begins a change.
      *
-     * @param keys of the owner's slot
-     * @param seenGeneration the newest one that this device has seen
+     * @param keys the keys from the owner's slot
+     * @param seenGeneration the newest key generation that this device has seen
      */
     SlotChange(ReadKeysReply present, SlotSecret own, PrivateKeys keys, int seenGeneration) {
         this.present = present;
@@ -45,27 +47,31 @@ final class SlotChange {
         this.members = keys.members();
         this.lastGeneration =
                 Math.max(keys.generation(), Math.max(seenGeneration, present.getLastGeneration()));
-        // An older slot may list former members, and nothing tells which ones.
+        // A rolled-back slot may list former members, and there is no way to tell which, so all
+        // members are dropped.
         this.advances =
                 members.keySet().retainAll(isRolledBack() ? Set.of() : roles.keySet())
                         || isRolledBack();
     }
 
-    /** Whether the slot is older than one that has existed. */
+    /**
+     * Returns whether the slot has been rolled back, meaning that a newer generation is known to
+     * have existed.
+     */
     boolean isRolledBack() {
         return lastGeneration > keys.generation();
     }
 
     /**
-     * Adds a member or changes her role, and returns her secret. Null role: her present one, or
-     * writer.
+     * Adds a member or changes a member's role, and returns the member's secret. A null role keeps
+     * the current role, or means writer for a new member.
      */
     SlotSecret grant(String user, @Nullable RoleValue role) {
         roles.put(user, role == null ? roles.getOrDefault(user, RoleValue.ROLE_WRITER) : role);
         return members.computeIfAbsent(user, _ -> SlotSecret.random());
     }
 
-    /** Takes a member away. Returns false if she is none. */
+    /** Removes a member. Returns false if the user is not a member. */
     boolean revoke(String user) {
         boolean was = roles.remove(user) != null || keys.members().containsKey(user);
         members.remove(user);
@@ -73,7 +79,7 @@ final class SlotChange {
         return was;
     }
 
-    /** Begins a new generation in any case. */
+    /** Forces a new key generation. */
     void advance() {
         advances = true;
     }
@@ -104,7 +110,8 @@ final class SlotChange {
                     "a private volume has up to %d members beside its owner"
                             .formatted(MessageLimits.VOLUME_MEMBERS_MAX));
         }
-        // Each member needs a generation for her revocation. A server that lies would not refuse.
+        // Reserve one generation for the revocation of each member. This is checked here because a
+        // dishonest server would not enforce it.
         if (next.generation() + members.size() > MessageLimits.GENERATIONS_MAX) {
             throw new CliException(
                     ExitCode.REFUSED,

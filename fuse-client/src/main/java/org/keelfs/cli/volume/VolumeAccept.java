@@ -92,7 +92,9 @@ final class VolumeAccept implements Callable<Integer> {
                 .build();
     }
 
-    /** A wrong token must not replace a good secret. */
+    /**
+     * Checks that the secret opens the volume, so that a wrong token cannot replace a good secret.
+     */
     private static void requireOpens(WalletValue.Secret secret, VolumeInfo volume) {
         try {
             var _ =
@@ -111,9 +113,10 @@ final class VolumeAccept implements Callable<Integer> {
     }
 
     /**
-     * A token must not lead her later writes into the volume of somebody else.
+     * Rejects a token for a volume other than the private volume that this device knows under that
+     * name, because it would redirect the user's later writes into somebody else's volume.
      *
-     * @param keys of the token; null: its volume has a password
+     * @param keys the keys that the token opens, or null if its volume has a password
      */
     static void requireNoOther(
             LoginFiles files, String volume, @Nullable PrivateKeys keys, boolean replaces)

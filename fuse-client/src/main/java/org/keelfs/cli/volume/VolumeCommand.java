@@ -139,7 +139,10 @@ public final class VolumeCommand {
             return ExitCode.OK;
         }
 
-        /** A password of its own keeps the volume from all hosts that know another one. */
+        /**
+         * Creates an ordinary volume. Unless a password is given, it gets a generated one of its
+         * own, so that hosts that know another volume's password cannot open it.
+         */
         private void create(
                 AdminConnection server, VolumeInfo.Builder volume, byte @Nullable [] given)
                 throws IOException, InterruptedException {
@@ -148,8 +151,8 @@ public final class VolumeCommand {
                     Errno.EEXIST,
                     "the volume '" + name + "' exists already");
             Path own = SecretFile.ownPassword(admin.paths().password(), name);
-            // The password is durable before the server hears of it. Only the run that has made the
-            // volume takes the final name.
+            // The password is made durable before the server is contacted. Only the run that
+            // actually creates the volume renames the file to its final name.
             Path fresh =
                     Path.of(own + ".new-" + Instant.now() + "-" + ProcessHandle.current().pid());
             try {
@@ -159,7 +162,8 @@ public final class VolumeCommand {
                 throw e;
             }
             if (Files.exists(own)) {
-                // A backup may still have the removed volume of this name.
+                // Keep the old password, because a backup may still contain a removed volume of
+                // this name.
                 Files.move(own, Path.of(own + ".until-" + Instant.now()));
             }
             if (given == null) {
@@ -173,10 +177,11 @@ public final class VolumeCommand {
     }
 
     /**
-     * Makes the volume {@link ClientSettings#MAIN_VOLUME}, unless it exists. The volume belongs to
-     * the user of this process.
+     * Creates the volume {@link ClientSettings#MAIN_VOLUME}, unless it exists. The volume belongs
+     * to the user of this process.
      *
-     * @param password made if it is missing, but only for a new volume: it would open no other
+     * @param password the password file. A missing file is generated only for a new volume, because
+     *     a generated password would not open an existing one
      */
     public static void makeMain(AdminConnection server, int replicas, Path password)
             throws IOException, InterruptedException {

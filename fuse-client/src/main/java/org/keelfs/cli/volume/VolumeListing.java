@@ -22,18 +22,18 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
 /**
- * The commands {@code keelfs volume list} and {@code info}. A person sees the volumes in which she
- * has a role.
+ * The commands {@code keelfs volume list} and {@code info}. Users see the volumes in which they
+ * have a role.
  */
 public final class VolumeListing {
     private VolumeListing() {}
 
     /**
-     * @param owner of a private volume; else null
+     * @param owner the owner of a private volume, or null for an ordinary one
      * @param state "active" or "removing"
-     * @param usedBytes the sizes of all files, without replicas and snapshots; null during a
-     *     removal, and from a server of release 0.2.0
-     * @param used {@code usedBytes} for people, such as "1.5 GiB"
+     * @param usedBytes the total size of all files, without replicas and snapshots; null during a
+     *     removal, or if the server runs release 0.2.0
+     * @param used {@code usedBytes} in human-readable form, such as "1.5 GiB"
      */
     private record ListedVolume(
             String name,

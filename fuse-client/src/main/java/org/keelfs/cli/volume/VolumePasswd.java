@@ -115,8 +115,8 @@ final class VolumePasswd implements Callable<Integer> {
     }
 
     /**
-     * The new password is durable in its file before the server hears of it. So each state of the
-     * volume has its password on a disk.
+     * Changes the volume's password. The new password is made durable in its file before the server
+     * is told, so that the valid password is on disk at every moment.
      */
     private void change(AdminConnection server, Path oldFile, Path newFile)
             throws IOException, InterruptedException {

@@ -35,7 +35,7 @@ import picocli.CommandLine.Parameters;
             "An administrator removes any volume, and a user her own private ones. The server frees the space in steps, also after Ctrl-C."
         })
 final class VolumeRemove implements Callable<Integer> {
-    /** Between two looks at the progress. */
+    /** The interval at which the progress is polled. */
     private static final long POLL_MS = 250;
 
     @Mixin AdminOptions admin = new AdminOptions();

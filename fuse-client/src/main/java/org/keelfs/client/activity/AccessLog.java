@@ -15,30 +15,33 @@ import org.keelfs.wire.proto.AuditProto.AccessValue;
 import org.keelfs.wire.proto.MetadataProto.MountReport;
 
 /**
- * The opens and refusals of a mount, until the metadata server has them for its audit log. Equal
- * events are merged. A user with too many events gets them counted, and leaves room for the other
- * users. Thread-safe.
+ * Buffers a mount's opens and denied operations until the metadata server has received them for its
+ * audit log. Identical events are merged. The buffer is bounded, so the further events of a user
+ * who causes too many are only counted, which leaves space for the other users. Thread-safe.
  */
 public final class AccessLog {
-    /** Room between two renewals, in events without a name. A batch then has about 130 kB. */
+    /**
+     * The buffer's capacity between two session renewals, in events without a name. A full batch
+     * has about 130 kB.
+     */
     private static final int ROOM = 7_168;
 
-    /** Above this use of the room, only users with few events get more. */
+    /** Once this much of the capacity is used, the rest is reserved for users with few events. */
     private static final int COMMON_ROOM = 6_144;
 
     private static final int FEW_EVENTS = 64;
 
-    /** Bytes of a name that weigh as much as an event. */
+    /** This many bytes of a name take as much capacity as one event. */
     private static final int EVENT_BYTES = 16;
 
-    /** Above this many kinds of counts, further users are counted together. */
+    /** Above this many distinct counters, further users are counted together. */
     private static final int COUNTS_MAX = 512;
 
-    /** One batch may be on its way when the session closes. */
+    /** Two batches are allowed, because one may still be in flight when the session closes. */
     private static final int BATCHES_MAX = 2;
 
     /**
-     * @param inode 0: the events are only counted
+     * @param inode the inode number, or 0 for events that are only counted
      */
     private record Access(AccessKind kind, int uid, long inode, @Nullable Name name, int errno) {}
 
@@ -50,7 +53,7 @@ public final class AccessLog {
     private long lastNumber;
 
     /**
-     * @param name not null: the inode is the directory of this name
+     * @param name a directory entry, in which case {@code inode} is its directory, or null
      */
     synchronized void add(AccessKind kind, int uid, InodeId inode, @Nullable Name name, int errno) {
         var access = new Access(kind, uid, inode.value(), name, errno);
@@ -75,7 +78,7 @@ public final class AccessLog {
         }
     }
 
-    /** Adds the events that the server has not confirmed. */
+    /** Returns the report with all events that the server has not yet acknowledged. */
     public synchronized MountReport addTo(MountReport report) {
         if (!listed.isEmpty() && unanswered.size() < BATCHES_MAX) {
             var batch = AccessBatch.newBuilder().setNumber(++lastNumber);
@@ -102,7 +105,10 @@ public final class AccessLog {
                 .build();
     }
 
-    /** The server has answered the renewal with this report. */
+    /**
+     * Discards the batches of a report, after the server has replied to the renewal that carried
+     * it.
+     */
     public synchronized void onReported(MountReport report) {
         for (AccessBatch answered : report.getAccessesList()) {
             unanswered.removeIf(batch -> batch.getNumber() == answered.getNumber());

@@ -11,11 +11,13 @@ import org.keelfs.metrics.Latencies;
 import org.keelfs.metrics.LatencyHistogram;
 
 /**
- * Counts what programs do on a mount: operations with their time, and bytes, also by thread of the
- * programs. Thread-safe; one count costs about 0.1 µs.
+ * Counts the operations of applications on a mount, with their latencies and bytes, both in total
+ * and per application thread. Thread-safe; counting one operation costs about 0.1 µs.
  */
 public final class Activity {
-    /** Kinds of operations that people tell apart. A MountReport lists them in this order. */
+    /**
+     * The kinds of operations that are reported separately. A MountReport lists them in this order.
+     */
     public enum Kind {
         READ,
         WRITE,
@@ -31,7 +33,7 @@ public final class Activity {
     /** Above {@link #THREADS_MAX}, threads that were idle for this time are forgotten. */
     private static final long IDLE_NS = TimeUnit.SECONDS.toNanos(30);
 
-    /** Counters of one thread of a program. */
+    /** The counters of one application thread. */
     private static final class ThreadCounters {
         final LongAdder operations = new LongAdder();
         final LongAdder readBytes = new LongAdder();
@@ -49,7 +51,7 @@ public final class Activity {
     private final ConcurrentHashMap<Integer, ThreadCounters> threads = new ConcurrentHashMap<>();
 
     /**
-     * @param underWay the operations that wait now
+     * @param underWay supplies the operations that are currently blocked
      */
     public Activity(Supplier<List<WaitingCall>> underWay) {
         this.underWay = underWay;
@@ -62,10 +64,10 @@ public final class Activity {
     }
 
     /**
-     * Counts an operation that is answered.
+     * Counts a completed operation.
      *
-     * @param bytes read or written; 0 for the other kinds
-     * @param sinceNs {@link System#nanoTime} of its beginning
+     * @param bytes the bytes read or written, or 0 for the other kinds
+     * @param sinceNs the {@link System#nanoTime} at which it began
      */
     public void done(Kind kind, int thread, long bytes, long sinceNs) {
         long nowNs = System.nanoTime();
@@ -90,7 +92,7 @@ public final class Activity {
             threads.values().removeIf(use -> nowNs - use.lastNs > IDLE_NS);
         }
         var use = new ThreadCounters();
-        // With too many busy threads the new ones are not shown.
+        // If too many threads are busy, new ones are not tracked.
         return threads.size() >= THREADS_MAX ? use : threads.computeIfAbsent(thread, _ -> use);
     }
 
@@ -98,12 +100,12 @@ public final class Activity {
         return java.util.Objects.requireNonNull(latencies.get(kind));
     }
 
-    /** Times of the answered operations. */
+    /** The latencies of the completed operations. */
     public Latencies latencies(Kind kind) {
         return histogram(kind).read();
     }
 
-    /** Bytes of the answered reads or writes; 0 for the other kinds. */
+    /** The bytes of the completed reads or writes, or 0 for the other kinds. */
     public long bytes(Kind kind) {
         return switch (kind) {
             case READ -> readBytes.sum();
@@ -112,7 +114,7 @@ public final class Activity {
         };
     }
 
-    /** The operations of each thread of a program. */
+    /** The counters of each application thread. */
     public Stream<Done> threads() {
         return threads.entrySet().stream()
                 .map(
@@ -126,7 +128,7 @@ public final class Activity {
                         });
     }
 
-    /** The operations that wait now. */
+    /** The operations that are currently blocked. */
     public List<WaitingCall> underWay() {
         return underWay.get();
     }

@@ -18,8 +18,8 @@ import org.keelfs.model.Name;
 import org.keelfs.wire.proto.AuditProto.AccessKind;
 
 /**
- * Notes opens, and the calls that fail for lack of a right, in the {@link AccessLog}. Stands
- * outside of all checks. Thread-safe.
+ * A decorator that records opens, and calls that fail for lack of permission, in the {@link
+ * AccessLog}. It wraps all permission checks, so that it sees their failures. Thread-safe.
  */
 public final class AuditedFileSystem extends ForwardingFileSystem {
     private final AccessLog log;

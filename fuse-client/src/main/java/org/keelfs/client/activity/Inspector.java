@@ -2,20 +2,23 @@ package org.keelfs.client.activity;
 
 import org.keelfs.model.Name;
 
-/** Answers questions about a mount, which programs ask as extended attributes of its root. */
+/**
+ * Handles queries about a mount, which applications make by reading special extended attributes of
+ * its root.
+ */
 @FunctionalInterface
 public interface Inspector {
     /**
-     * Answers a question that {@link MountInspector#isQuestion} knows. May wait.
+     * Returns the result of a query that {@link MountInspector#isQuestion} recognizes. May block.
      *
-     * @param uid of the user that asks
-     * @param thread that asks
+     * @param uid the calling user
+     * @param thread the calling thread
      */
     byte[] answer(Name question, int uid, int thread);
 
     /**
-     * syncfs(2): stores all changes of the mount. Waits. Throws {@code FsException} if some are not
-     * stored.
+     * Implements syncfs(2): blocks until all changes of the mount are durable. Throws {@code
+     * FsException} if some could not be stored.
      */
     default void syncFileSystem() {}
 }

@@ -33,15 +33,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tells what happens on a mount: programs ask for an extended attribute of its root, the metadata
- * server gets a report with each renewal, and the log names operations that wait for long.
- * Thread-safe.
+ * Makes the activity and the blocked operations of a mount visible, so that users can diagnose slow
+ * or hung applications. There are three channels: local commands read special extended attributes
+ * of the mount's root, the metadata server receives a report with each session renewal, and
+ * operations that block for a long time are logged. Thread-safe.
  */
 public final class MountInspector implements Inspector {
     /**
-     * Extended attribute with the waiting operations, a JSON list of {@link Wait}. The kernel asks
-     * for attributes of "system." without a look at the directory, so this works while the servers
-     * are silent.
+     * Extended attribute with the blocked operations, as a JSON list of {@link Wait}. The kernel
+     * requests attributes in the "system." namespace without checking the directory first, so this
+     * works even while the servers are unreachable.
      */
     public static final String WAITS = "system.keelfs.waits";
 
@@ -52,7 +53,7 @@ public final class MountInspector implements Inspector {
     public static final String PROCESSES = "system.keelfs.processes";
 
     /**
-     * An empty extended attribute. Reading it stores all changes of the mount, and fails as
+     * An empty extended attribute. Reading it makes all changes of the mount durable, and fails as
      * syncfs(2) does.
      */
     public static final String SYNC = "system.keelfs.sync";
@@ -78,7 +79,7 @@ public final class MountInspector implements Inspector {
     /** XATTR_SIZE_MAX of Linux. */
     private static final int ANSWER_BYTES_MAX = 64 << 10;
 
-    /** So many calls with short names fit into an answer. */
+    /** This many calls fit into one reply if their names are short. */
     private static final int SPANS_MAX = 400;
 
     private static final Logger LOG = LoggerFactory.getLogger(MountInspector.class);
@@ -88,13 +89,13 @@ public final class MountInspector implements Inspector {
 
     private static final long AGAIN_NS = TimeUnit.SECONDS.toNanos(60);
 
-    /** The server hears of waits that are longer. */
+    /** Waits longer than this are reported to the metadata server. */
     private static final long REPORTED_NS = TimeUnit.SECONDS.toNanos(2);
 
-    /** Elements of an answer. The kernel takes 64 KiB. */
+    /** The maximum number of list elements in a reply, which the kernel limits to 64 KiB. */
     private static final int ANSWERS_MAX = 100;
 
-    /** Characters of a path or reason in an answer. */
+    /** The maximum length of a path or reason in a reply, in characters. */
     private static final int TEXT_MAX = 250;
 
     /**
@@ -109,7 +110,7 @@ public final class MountInspector implements Inspector {
             String path,
             double seconds,
             String waitsFor) {
-        /** For the log and for other hosts. */
+        /** Describes the operation for the log and for other hosts. */
         String what() {
             return "%s of %s by process %d (%s)".formatted(operation, path, pid, program);
         }
@@ -118,7 +119,7 @@ public final class MountInspector implements Inspector {
     /**
      * The operations of a process since it was first seen.
      *
-     * @param pid 0: all that have ended
+     * @param pid the process ID, or 0 for the total of all processes that have exited
      */
     public record ProcessActivity(
             int pid, String program, long operations, long readBytes, long writtenBytes) {}
@@ -132,7 +133,10 @@ public final class MountInspector implements Inspector {
     private final boolean isPrivate;
     private final ObjectMapper json = new ObjectMapper();
 
-    /** When an operation is logged next, {@link WaitingCall#waitedNs}. Used by one thread. */
+    /**
+     * For each blocked operation, the {@link WaitingCall#waitedNs} at which it is logged next. Used
+     * by one thread.
+     */
     private Map<Long, Long> logAt = new HashMap<>();
 
     private volatile List<WaitReport> reported = List.of();
@@ -141,9 +145,10 @@ public final class MountInspector implements Inspector {
 
     /**
      * @param directory where the volume is mounted
-     * @param cluster the answer to {@link #CLUSTER}
-     * @param certificateUntilMs end of the mount's certificate, milliseconds since 1970
-     * @param isPrivate the reports and the log name no file and no program
+     * @param cluster the value of {@link #CLUSTER}
+     * @param certificateUntilMs when the mount's certificate expires, in milliseconds since 1970
+     * @param isPrivate whether the reports and the log must omit the names of files and
+     *     applications
      */
     public MountInspector(
             String host,
@@ -163,8 +168,9 @@ public final class MountInspector implements Inspector {
     }
 
     /**
-     * Whether this attribute is a question to the mount. A container with a subdirectory learns
-     * nothing about other programs.
+     * Returns whether this attribute is a query to the mount. Queries about other applications work
+     * only on the root, so that a container that was given a subdirectory learns nothing about
+     * them.
      */
     public static boolean isQuestion(Name attribute, boolean isOfRoot) {
         String text = attribute.toString();
@@ -179,8 +185,8 @@ public final class MountInspector implements Inspector {
     }
 
     /**
-     * Waits for the metadata server, for one second at most. Users other than root hear of their
-     * own operations and living processes only.
+     * Handles a query, waiting at most one second for the metadata server. Users other than root
+     * see only their own operations and their own running processes.
      */
     @Override
     public byte[] answer(Name question, int uid, int thread) {
@@ -202,7 +208,7 @@ public final class MountInspector implements Inspector {
         return toJson(answer);
     }
 
-    /** Answers {@link #JOBS} or {@link #RELEASE_JOB} for this user and thread. Never waits. */
+    /** Handles {@link #JOBS} or {@link #RELEASE_JOB} for this user and thread. Never blocks. */
     public byte[] answerAbout(Jobs jobs, Name question, int uid, int thread) {
         if (question.toString().equals(JOBS)) {
             return toJson(jobs.stopped(uid, thread).stream().limit(ANSWERS_MAX).toList());
@@ -292,7 +298,10 @@ public final class MountInspector implements Inspector {
                 one.writtenBytes + other.writtenBytes);
     }
 
-    /** Looks for operations that wait for long. Call it once a second, on one thread. Waits. */
+    /**
+     * Checks for operations that have been blocked for a long time, logs them, and notes them for
+     * the next report. Call it once a second, on one thread. May block.
+     */
     public void watch() {
         List<WaitingCall> old =
                 activity.underWay().stream()
@@ -306,7 +315,7 @@ public final class MountInspector implements Inspector {
             WaitingCall operation = old.get(i);
             long dueNs = logAt.getOrDefault(operation.id(), NOTABLE_NS);
             if (operation.waitedNs() >= dueNs) {
-                // A program may wait for a lock for ever: one line is enough.
+                // An application may wait for a lock indefinitely, so log that only once.
                 dueNs = operation.isLock() ? Long.MAX_VALUE : operation.waitedNs() + AGAIN_NS;
                 Wait wait = waits.get(i);
                 LOG.warn("{} waits {} s for {}", wait.what(), wait.seconds, wait.waitsFor);
@@ -327,7 +336,10 @@ public final class MountInspector implements Inspector {
                         .toList();
     }
 
-    /** Adds the counts of a packer to all further reports. The supplier must not wait. */
+    /**
+     * Includes the progress of an erasure coding run in all further reports. The supplier must not
+     * block.
+     */
     public void reportPackRun(Supplier<PackRunCounts> counts) {
         packRun = counts;
     }

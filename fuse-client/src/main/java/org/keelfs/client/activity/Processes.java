@@ -9,10 +9,11 @@ import java.util.HashMap;
 import java.util.Map;
 import org.keelfs.client.api.FileServer;
 
-/** Tells about local processes, from /proc (proc(5)). Stateless. */
+/** Reads information about local processes and threads from /proc (proc(5)). Stateless. */
 public final class Processes {
     /**
-     * SIGKILL in a set of signals. A signal without a handler that ends a process becomes SIGKILL.
+     * The bit of SIGKILL in a signal set. The kernel turns a fatal signal that has no handler into
+     * SIGKILL.
      */
     private static final long KILL = 1L << (9 - 1);
 
@@ -20,7 +21,7 @@ public final class Processes {
     private static final long PF_EXITING = 0x4;
     private static final long PF_SIGNALED = 0x400;
 
-    /** Place of the flags among the fields behind the name in /proc/PID/stat. */
+    /** Index of the flags among the fields that follow the name in /proc/PID/stat. */
     private static final int FLAGS_FIELD = 6;
 
     private Processes() {}
@@ -39,7 +40,7 @@ public final class Processes {
         return fields;
     }
 
-    /** Process of a thread; the thread's own number when it has ended. */
+    /** Returns the process ID of a thread, or the thread's own ID if it has exited. */
     static int ofThread(int thread) {
         try {
             return Integer.parseInt(status(thread).getOrDefault("Tgid", ""));
@@ -49,8 +50,9 @@ public final class Processes {
     }
 
     /**
-     * Whether a thread belongs to this server, or reading /proc fails, for example for lack of
-     * descriptors. False for a thread that this process cannot see.
+     * Returns whether a thread may belong to this file server. The result is also true if reading
+     * /proc fails, for example for lack of descriptors, but false for a thread that this process
+     * cannot see.
      */
     public static boolean mayBeOf(FileServer server, int thread) {
         try {
@@ -66,7 +68,7 @@ public final class Processes {
         }
     }
 
-    /** Whether this is the real user ID of a thread. False when the thread has ended. */
+    /** Returns whether this is the real user ID of a thread. False if the thread has exited. */
     static boolean belongsTo(int thread, int uid) {
         try {
             String real = status(thread).getOrDefault("Uid", "").split("\\s", 2)[0];
@@ -77,8 +79,8 @@ public final class Processes {
     }
 
     /**
-     * Whether a thread has ended or is being killed. False for thread 0, which is in another PID
-     * namespace.
+     * Returns whether a thread has exited or is being killed. False for thread 0, which stands for
+     * a thread in another PID namespace.
      */
     public static boolean isBeingKilled(int thread) {
         try {
@@ -88,7 +90,10 @@ public final class Processes {
         }
     }
 
-    /** Whether a thread is being killed. False when it has ended, or when this cannot be known. */
+    /**
+     * Returns whether a thread is being killed. False if it has exited, or if this cannot be
+     * determined.
+     */
     public static boolean isSurelyBeingKilled(int thread) {
         try {
             return (flags(thread) & PF_SIGNALED) != 0 || hasKillPending(thread);
@@ -129,8 +134,8 @@ public final class Processes {
     }
 
     private static long flags(int thread) throws IOException {
-        // Reading stat waits for an execve(2), which may wait for this mount. An exiting thread has
-        // no memory.
+        // Reading stat waits for a running execve(2), which may in turn wait for this mount. So
+        // read it only for a thread that has no memory, as is the case when it exits.
         if (status(thread).containsKey("VmSize")) {
             return 0;
         }
@@ -150,7 +155,7 @@ public final class Processes {
         return Long.parseUnsignedLong(status.getOrDefault(field, "0"), 16);
     }
 
-    /** Name of the program, or an empty text when the process has ended. */
+    /** Returns the command name of a process, or an empty string if the process has exited. */
     public static String program(int process) {
         try {
             return Files.readString(Path.of("/proc/" + process + "/comm")).strip();

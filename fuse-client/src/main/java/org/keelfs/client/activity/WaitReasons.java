@@ -13,12 +13,16 @@ import org.keelfs.wire.proto.MetadataProto.Blocker;
 import org.keelfs.wire.proto.MetadataProto.ExplainReply;
 
 /**
- * Says what an operation waits for: storage nodes, the metadata server, or another program. This
- * class looks at the present state of the mount, and asks the server for the other mounts. So an
- * operation costs nothing extra while nobody asks. Thread-safe.
+ * Explains what a blocked operation is waiting for: storage nodes, the metadata server, or another
+ * application. The reason is inferred on demand, from the current state of the mount and from what
+ * the server reports about other mounts, so that operations have no overhead while nobody asks.
+ * Thread-safe.
  */
 public final class WaitReasons {
-    /** A living mount renews its session more often. */
+    /**
+     * A mount that has not renewed its session for this long is reported as unreachable. A live
+     * mount renews more often.
+     */
     private static final long SILENT_MS = 8_000;
 
     private final InodeId root;
@@ -34,7 +38,7 @@ public final class WaitReasons {
      * @param root the volume's root directory
      * @param paths gives the path of an inode, as far as it is known
      * @param resumption says what keeps the session from resuming, or null
-     * @param server asks the metadata server; null when it does not answer
+     * @param server queries the metadata server, and returns null if it does not respond
      */
     public WaitReasons(
             InodeId root,
@@ -56,9 +60,10 @@ public final class WaitReasons {
     }
 
     /**
-     * One reason for each operation, in their order. Waits for the server, one second at most.
+     * Returns one reason for each operation, in the same order. Waits at most one second for the
+     * server.
      *
-     * @param named false: files and programs appear only as numbers
+     * @param named whether files and applications appear by name rather than only as numbers
      */
     List<String> explain(List<WaitingCall> operations, boolean named) {
         ExplainReply others = operations.isEmpty() ? null : server.get();
@@ -91,7 +96,7 @@ public final class WaitReasons {
                                 .map(each -> describe(each, operation, named)),
                         Stream.ofNullable(data.writeBackFailure(inode)),
                         Stream.ofNullable(chunks.layoutDelay(inode)),
-                        // The operation may wait for another file, or for room in the buffer.
+                        // The operation may be waiting for another file, or for buffer space.
                         others.getBlockersList().stream()
                                 .map(each -> describe(each, operation, named)),
                         Stream.of(chunks.awaitedNodes(null))
@@ -104,7 +109,7 @@ public final class WaitReasons {
                 .orElse("other operations of this mount");
     }
 
-    /** The kernel calls the root of every mount 1. */
+    /** Translates an inode number of the kernel, which uses 1 for the root of every mount. */
     private InodeId volumeInode(InodeId inode) {
         return inode.value() == 1 ? root : inode;
     }
@@ -147,7 +152,10 @@ public final class WaitReasons {
         return named ? paths.apply(inode) : inode.toString();
     }
 
-    /** The name of a program is the name of a file, which may be in this volume. */
+    /**
+     * Returns the name of an application, unless names are hidden. An application is named after
+     * its executable, which may be a file in this volume.
+     */
     static String program(int process, boolean named) {
         return named ? Processes.program(process) : "private";
     }

@@ -5,14 +5,15 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
 /**
- * A call of a program that could not be answered at once.
+ * An application's call that could not complete immediately.
  *
- * @param id differs for all operations of the mount
- * @param what such as {@code read} or {@code lock}
- * @param inode the file, or the directory of the name; the root of the volume is 1
- * @param name looked up or removed; null for others
- * @param thread of the program, which is its process id when it has only one; 0: the kernel itself
- * @param waitedNs since the kernel sent the request
+ * @param id unique among all operations of the mount
+ * @param what the operation, such as {@code read} or {@code lock}
+ * @param inode the file, or the directory that contains {@code name}; the root of the volume is 1
+ * @param name the entry being looked up or removed, or null for other operations
+ * @param thread the application's thread ID, which equals its process ID if it has only one thread,
+ *     or 0 for the kernel itself
+ * @param waitedNs the time since the kernel sent the request
  */
 public record WaitingCall(
         long id,

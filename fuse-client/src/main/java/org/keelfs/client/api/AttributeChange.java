@@ -56,8 +56,8 @@ public record AttributeChange(
     }
 
     /**
-     * Whether an open handle changes only the size and the time of the change, as write(2) does.
-     * The kernel has checked the handle.
+     * Returns whether this change is made through an open handle and affects only the size and the
+     * modification time, as write(2) does. The kernel has already checked the handle.
      */
     public boolean isLikeWrite() {
         boolean touches = mtimeNs == null || mtimeNs == NOW;

@@ -4,12 +4,12 @@ import java.nio.ByteBuffer;
 import java.util.List;
 
 /**
- * A disk, as the NBD server calls it. Thread-safe. Calls may wait, so they belong on virtual
- * threads. An interrupt ends a wait with EINTR. Each call throws {@link
+ * A virtual disk, as the NBD server sees it. Thread-safe. Calls may block, so they should run on
+ * virtual threads. An interrupt aborts a wait with EINTR. Any call may throw {@link
  * org.keelfs.base.FsException}.
  *
- * <p>Offsets and lengths are bytes. The caller makes sure that a range lies below {@link #size},
- * and that its ends are multiples of {@link #blockBytesMin}.
+ * <p>Offsets and lengths are in bytes. The caller must ensure that a range lies below {@link
+ * #size}, and that both of its ends are multiples of {@link #blockBytesMin}.
  */
 public interface BlockDevice {
     /**
@@ -34,10 +34,13 @@ public interface BlockDevice {
     /** Frees a range. It reads as zeros afterwards. */
     void trim(long offset, long length);
 
-    /** Makes all writes and trims durable that have returned, on any thread. */
+    /** Makes durable all writes and trims that have completed, on any thread. */
     void flush();
 
-    /** False: a write is durable when it returns. */
+    /**
+     * Returns whether the device has a write cache. Without one, a write is durable when it
+     * returns.
+     */
     default boolean hasWriteCache() {
         return true;
     }

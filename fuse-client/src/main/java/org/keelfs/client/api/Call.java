@@ -8,22 +8,22 @@ import org.keelfs.model.Caller;
 import org.keelfs.model.LinuxCapability;
 
 /**
- * The caller of an operation, and whether the current thread may wait.
+ * The context of a file system operation: who is calling, and whether the current thread may block.
  *
- * <p>An operation first runs on the adapter's reader thread, with {@link #mayBlock()} false. When
- * it has to wait, it throws {@link WouldBlock} before it has changed anything. The adapter then
- * runs it again with {@code mayBlock()} true, on a thread that may wait. There an interrupt of the
- * thread (FUSE_INTERRUPT) ends the wait with EINTR. Decision 0121 has the reason.
+ * <p>An operation first runs on the adapter's reader thread, with {@link #mayBlock()} false. If it
+ * has to wait, it throws {@link WouldBlock} before it has changed anything. The adapter then runs
+ * it again with {@code mayBlock()} true, on a thread that may block. On that thread, an interrupt
+ * (FUSE_INTERRUPT) aborts the wait with EINTR. Decision 0121 explains this design.
  *
- * @param pid process id for messages and locks, 0 if unknown
+ * @param pid process ID for messages and locks, or 0 if unknown
  * @param umask the umask of the caller, for calls that create inodes
  * @param job the caller's job, which the file system looks up for calls that change or lock
  *     something
  */
 public record Call(Caller caller, int pid, int umask, boolean mayBlock, Job job) {
     /**
-     * Answers the program with an error while the call goes on. Bound by the adapter for the thread
-     * of the call.
+     * Sends an error reply to the application while the call continues. The adapter binds it for
+     * the thread of the call.
      */
     public static final ScopedValue<Consumer<Errno>> EARLY_ANSWER = ScopedValue.newInstance();
 
@@ -33,10 +33,10 @@ public record Call(Caller caller, int pid, int umask, boolean mayBlock, Job job)
     }
 
     /**
-     * The program need not wait for the end of a step that must not end half-way: later calls on
-     * the same file wait for its lock.
+     * Replies with an error now, so that the application need not wait for a step that cannot be
+     * abandoned halfway. Later calls on the same file wait for the file's lock.
      *
-     * @param errno EINTR when the program was killed, EIO at the deadline
+     * @param errno EINTR if the application was killed, or EIO if the deadline has passed
      */
     public static void answerEarly(Errno errno) {
         if (EARLY_ANSWER.isBound()) {
@@ -54,7 +54,10 @@ public record Call(Caller caller, int pid, int umask, boolean mayBlock, Job job)
         return new Call(caller, pid, umask, mayBlock, other);
     }
 
-    /** Whether to clear setuid and setgid, in calls where the kernel does not say this. */
+    /**
+     * Returns whether to clear setuid and setgid, for calls in which the kernel does not specify
+     * it.
+     */
     public boolean mustKillSuidGid() {
         return !caller.has(LinuxCapability.FSETID);
     }

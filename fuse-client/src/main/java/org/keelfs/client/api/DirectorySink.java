@@ -14,11 +14,11 @@ public interface DirectorySink {
     }
 
     /**
-     * Adds an entry. Returns false when there is no room for it.
+     * Adds an entry. Returns false if the buffer has no space for it.
      *
-     * @param nextPosition cookie to continue behind this entry
-     * @param entry attributes for readdirplus, which count as a lookup; null when unknown or not
-     *     asked for
+     * @param nextPosition the cookie with which to continue after this entry
+     * @param entry attributes for readdirplus, which count as a lookup; null if unknown or not
+     *     requested
      */
     boolean add(Name name, InodeId inode, FileType type, long nextPosition, @Nullable Entry entry);
 

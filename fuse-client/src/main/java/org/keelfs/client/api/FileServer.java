@@ -3,9 +3,9 @@ package org.keelfs.client.api;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** A program that re-exports a mount, and so acts for many users. */
+/** A server that re-exports a mount, and therefore acts on behalf of many users. */
 public enum FileServer {
-    /** smbd adds its role or its client to its name. */
+    /** Samba's smbd, which appends its role or its client to its process name. */
     SAMBA("smbd([\\[:-].*)?"),
     NFS_GANESHA("ganesha\\.nfsd");
 

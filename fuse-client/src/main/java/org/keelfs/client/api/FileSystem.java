@@ -10,23 +10,27 @@ import org.keelfs.model.Name;
 import org.keelfs.model.SessionRights;
 
 /**
- * POSIX operations on inodes, as every adapter calls them. Knows no FUSE. Any thread may call them
- * at any time, also for inodes that this process never handed out (after a restart, over NFS): the
- * nodeid is the inode number.
+ * The POSIX operations on inodes, which every adapter calls. The interface does not depend on FUSE.
+ * Any thread may call the operations at any time, even for inodes that this process never handed
+ * out (after a restart, or over NFS), because the nodeid is the inode number.
  *
- * <p>Each throws {@link org.keelfs.base.FsException} with the errno of its man page, or {@link
- * WouldBlock} ({@link Call}). Byte arguments are read or filled within the call.
+ * <p>Each operation throws {@link org.keelfs.base.FsException} with the errno from its man page, or
+ * {@link WouldBlock} (see {@link Call}). Byte arguments are read or filled before the call returns.
  *
- * <p>For the kernel adapter, the kernel checks permissions by mode bits (default_permissions).
- * Commands check them again when they change the namespace. The kernel does not know the rights of
- * a limited session, so the file system checks these itself.
+ * <p>With the kernel adapter, the kernel checks permissions against the mode bits
+ * (default_permissions). Commands check them again when they change the namespace. The kernel does
+ * not know the permissions of an unprivileged session, so the file system checks those itself.
  */
 public interface FileSystem {
-    /** Also looks up "." and ".." (export by handle). */
+    /**
+     * Looks up a directory entry. It also accepts "." and "..", which exporting by file handle
+     * needs.
+     */
     Entry lookup(Call call, InodeId parent, Name name);
 
     /**
-     * Nanoseconds for which the kernel may keep the absence of a name, after a lookup with ENOENT.
+     * Returns how long the kernel may cache a negative entry after a lookup failed with ENOENT, in
+     * nanoseconds.
      */
     long absenceValidNs(InodeId parent, Name name);
 
@@ -82,10 +86,11 @@ public interface FileSystem {
     Created createUnnamed(Call call, InodeId parent, int mode, int flags);
 
     /**
-     * Fills {@code target} from its position. Returns the number of bytes. This number is less than
-     * the room in {@code target} only at the end of the file.
+     * Fills {@code target} from its position, and returns the number of bytes read. This is less
+     * than the space remaining in {@code target} only at the end of the file.
      *
-     * @param intoPageCache whether the kernel puts the bytes into its cache, to show them again
+     * @param intoPageCache whether the kernel puts the bytes into its page cache, to serve later
+     *     reads from it
      */
     int read(
             Call call,
@@ -96,14 +101,14 @@ public interface FileSystem {
             boolean intoPageCache);
 
     /**
-     * Writes what remains in {@code source}, and returns the number of bytes. The write is short at
-     * the end of a quota, and the next one throws EDQUOT.
+     * Writes what remains in {@code source}, and returns the number of bytes written. A write that
+     * reaches a quota limit is short, and the next one throws EDQUOT.
      *
      * @param flags the flags of the write request: open flags in effect (O_APPEND 0x400, O_SYNC,
      *     O_DSYNC, O_DIRECT)
-     * @param killSuidGid clear setuid and setgid, as WRITE_KILL_SUIDGID asks
-     * @param fromPageCache write-back of a mapped page (WRITE_CACHE): the caller is unknown, and a
-     *     recall in progress waits for it
+     * @param killSuidGid clear setuid and setgid, as WRITE_KILL_SUIDGID requests
+     * @param fromPageCache whether this is the write-back of a mapped page (WRITE_CACHE), in which
+     *     case the caller is unknown, and a lease recall in progress waits for the write
      */
     int write(
             Call call,
@@ -126,16 +131,17 @@ public interface FileSystem {
     void fsync(Call call, InodeId inode, long handle, boolean dataOnly);
 
     /**
-     * A lock that forbids this one (F_GETLK); of type {@link FileLock.Type#UNLOCK} when there is
-     * none.
+     * Returns a lock that conflicts with this one (F_GETLK), or a lock of type {@link
+     * FileLock.Type#UNLOCK} if there is none.
      *
      * @param lockOwner the kernel's number for the process or open file description
      */
     FileLock getLock(Call call, InodeId inode, long handle, long lockOwner, FileLock lock);
 
     /**
-     * Gets, converts or releases an fcntl(2), OFD or flock(2) lock. EAGAIN: another lock forbids
-     * it, and {@code waits} is not set. EDEADLK, ENOLCK and EINTR as in fcntl(2).
+     * Acquires, converts or releases an fcntl(2), OFD or flock(2) lock. Fails with EAGAIN if
+     * another lock conflicts and {@code waits} is not set, and with EDEADLK, ENOLCK and EINTR as in
+     * fcntl(2).
      */
     void setLock(
             Call call, InodeId inode, long handle, long lockOwner, FileLock lock, boolean waits);
@@ -143,8 +149,8 @@ public interface FileSystem {
     Opened openDirectory(Call call, InodeId inode, int flags);
 
     /**
-     * Entries behind {@code position} (0: from the start, with "." and ".."), until the sink is
-     * full.
+     * Adds the entries after {@code position} to the sink until it is full. Position 0 starts at
+     * the beginning, including "." and "..".
      */
     void readDirectory(
             Call call, InodeId inode, long handle, long position, boolean plus, DirectorySink sink);
@@ -192,7 +198,10 @@ public interface FileSystem {
         throw new FsException(Errno.ENOSYS);
     }
 
-    /** The rights of the present session. A later session may have other rights. Never waits. */
+    /**
+     * Returns the permissions of the current session. A later session may have different ones.
+     * Never blocks.
+     */
     default SessionRights rights() {
         return SessionRights.ROOT;
     }

@@ -18,8 +18,8 @@ public abstract class ForwardingFileSystem implements FileSystem {
     }
 
     /**
-     * The call that the inner file system gets. An exception refuses the operation. Operations that
-     * close a handle do not come here: they must always pass.
+     * Returns the call to pass to the inner file system, or throws to reject the operation.
+     * Operations that close a handle bypass this method, because they must always get through.
      */
     protected Call admit(Call call) {
         return call;

@@ -19,8 +19,9 @@ public final class Job {
 
     /**
      * Callers that act for many users, such as smbd, or whose process the mount cannot see. A stop
-     * would hit all of those users and never end, so this job is never stopped. Instead, the
-     * metadata server commits each of its changes of directory entries before the reply.
+     * would affect all of those users and would never end, so this job is never stopped. Instead,
+     * the metadata server commits each of its changes to directory entries before the reply is
+     * sent.
      */
     public static final Job GATEWAY = new Job(0, null);
 

@@ -10,7 +10,7 @@ package org.keelfs.client.api;
  */
 public record Opened(
         long handle, boolean keepCache, boolean directIo, boolean parallelDirectWrites) {
-    /** A copy of this answer that makes the kernel drop its cached pages. */
+    /** Returns a copy of this reply that makes the kernel drop its cached pages. */
     public Opened withoutCache() {
         return new Opened(handle, false, directIo, parallelDirectWrites);
     }

@@ -9,16 +9,17 @@ import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * The system call in which a thread of a program waits (proc_pid_syscall(5)).
+ * The system call in which an application's thread is blocked, as read from proc_pid_syscall(5). It
+ * lets the mount find out which system call caused a request.
  *
- * @param registers its number, arguments, stack pointer and program counter, as the kernel prints
- *     them. Empty if this process may not inspect the thread.
+ * @param registers the call's number, arguments, stack pointer and program counter, as the kernel
+ *     prints them. Empty if this process may not inspect the thread.
  */
 public record SystemCall(String registers) {
     /** The call of a thread that cannot be inspected. */
     public static final SystemCall UNKNOWN = new SystemCall("");
 
-    /** A thread that has sent a request sleeps within this time, also on a busy host. */
+    /** A thread that has sent a request goes to sleep within this time, even on a busy host. */
     private static final long ASLEEP_NS = 1_000_000_000;
 
     private static final long POLL_INTERVAL_NS = 100_000;
@@ -26,7 +27,7 @@ public record SystemCall(String registers) {
     private static final int FIELDS = 9;
     private static final int STACK_POINTER_FIELD = 7;
 
-    /** Other machines have the numbers of asm-generic/unistd.h. */
+    /** Architectures other than x86 use the system call numbers of asm-generic/unistd.h. */
     private static final boolean IS_X86 = isX86();
 
     /** rename, renameat and renameat2. */
@@ -68,7 +69,10 @@ public record SystemCall(String registers) {
         return ManagementFactory.getOperatingSystemMXBean().getArch().equals("amd64");
     }
 
-    /** The present call of a thread that has sent a request. Waits until the thread sleeps. */
+    /**
+     * Returns the current system call of a thread that has sent a request. Waits until the thread
+     * is asleep.
+     */
     public static SystemCall of(int thread) {
         Path file = Path.of("/proc/" + thread + "/syscall");
         long beganNs = System.nanoTime();
@@ -87,7 +91,10 @@ public record SystemCall(String registers) {
         }
     }
 
-    /** -1 if unknown, and for a 32-bit program, which has other numbers. */
+    /**
+     * Returns the system call number, or -1 if it is unknown or the application is 32-bit, which
+     * uses different numbers.
+     */
     private int number() {
         String[] fields = registers.split(" ", FIELDS);
         return fields.length == FIELDS
@@ -124,14 +131,14 @@ public record SystemCall(String registers) {
         return OptionalInt.of((int) argument(0));
     }
 
-    /** Whether the call surely has no directory locked while it asks for attributes. */
+    /** Returns whether the call is known to hold no directory lock while it requests attributes. */
     public boolean locksNothing() {
         return LOOKS.contains(number());
     }
 
     /**
-     * Whether the call has no path that the kernel could look up again after ESTALE. The program
-     * then gets that error.
+     * Returns whether the call has no path that the kernel could look up again after ESTALE, in
+     * which case the application gets that error.
      */
     public boolean isNeverRepeated() {
         int number = number();
@@ -146,7 +153,10 @@ public record SystemCall(String registers) {
         return number() >= 0 && number() != OPEN_BY_HANDLE_AT;
     }
 
-    /** Whether both may be the same call. Two turns of a loop may look the same too. */
+    /**
+     * Returns whether both may be the same invocation. Two iterations of a loop can also look
+     * identical.
+     */
     public boolean mayBe(SystemCall other) {
         return equals(other) || equals(UNKNOWN) || other.equals(UNKNOWN);
     }

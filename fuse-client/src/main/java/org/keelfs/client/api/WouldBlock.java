@@ -1,8 +1,8 @@
 package org.keelfs.client.api;
 
 /**
- * The operation must wait, and has changed nothing. The adapter runs it again on a thread that may
- * wait. Has no stack trace.
+ * Signals that an operation has to wait, and has changed nothing yet. The adapter then runs it
+ * again on a thread that may block. It has no stack trace.
  */
 public final class WouldBlock extends RuntimeException {
     private static final long serialVersionUID = 1L;

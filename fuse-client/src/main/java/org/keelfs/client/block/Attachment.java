@@ -9,11 +9,11 @@ public interface Attachment extends AutoCloseable {
     /**
      * Keeps the device attached. One thread calls this every few seconds.
      *
-     * @throws org.keelfs.base.FsException if the device is lost for good
+     * @throws org.keelfs.base.FsException if the device is permanently lost
      */
     void check();
 
-    /** Makes all writes durable, and leaves the device to others. */
+    /** Makes all writes durable, and releases the device. */
     @Override
     void close();
 }

@@ -21,9 +21,10 @@ import org.keelfs.namespace.DeviceNames;
 import org.keelfs.namespace.Modes;
 
 /**
- * The block devices of a volume: the regular files in its directory {@code block-devices}. Changes
- * are durable when a method returns. Methods throw {@link FsException} with a line for the user.
- * Used by one thread.
+ * Creates, changes and attaches the block devices of a volume, which are the regular files in its
+ * directory {@code block-devices}. A device is either single (written by one host) or shared (by
+ * many). Changes are durable when a method returns. Methods throw {@link FsException} with a
+ * one-line message for the user. Used by one thread.
  */
 public final class BlockDevices {
     private static final int DIRECTORY_MODE = 0755;
@@ -45,9 +46,9 @@ public final class BlockDevices {
     }
 
     /**
-     * Makes a device of zeros.
+     * Creates a device that reads as zeros.
      *
-     * @param size bytes, whole sectors
+     * @param size in bytes, a multiple of the sector size
      */
     public void create(String name, long size, boolean shared) {
         requireSectors(size);
@@ -62,13 +63,16 @@ public final class BlockDevices {
                 });
     }
 
-    /** Makes a single device with the contents that another one has at one moment. */
+    /** Creates a single-host device as a point-in-time copy of another device. */
     public void snapshot(String name, String newName) {
         InodeId source = find(name).inode();
         make(newName, file -> parts.checked().cloneFile(call, source, file.inode()));
     }
 
-    /** The file has no name until it is whole. So an interrupted command leaves nothing. */
+    /**
+     * Creates a device's file, and links it only once it is complete, so that an interrupted
+     * command leaves nothing behind.
+     */
     private void make(String name, Consumer<VolumeFile> fill) {
         Name entry = entry(name);
         InodeId directory = directory();
@@ -85,7 +89,7 @@ public final class BlockDevices {
     /**
      * Changes the size. A device may grow while hosts use it.
      *
-     * @param mayShrink whether the bytes behind the new end may be dropped
+     * @param mayShrink whether the bytes beyond the new end may be discarded
      */
     public void resize(String name, long size, boolean mayShrink) {
         requireSectors(size);
@@ -110,7 +114,10 @@ public final class BlockDevices {
         sync();
     }
 
-    /** Unlike truncate(2), this cannot undo a larger size that another command has just set. */
+    /**
+     * Extends a device. Unlike truncate(2), this cannot undo a larger size that another command has
+     * just set.
+     */
     private void grow(Attributes device, long size) {
         if (device.isSharedDevice()) {
             setSize(device.inode(), size); // The server refuses a smaller size.
@@ -170,12 +177,12 @@ public final class BlockDevices {
     }
 
     /**
-     * Begins to use a device for a long time.
+     * Attaches a device for long-term use.
      *
-     * @throws FsException EBUSY that names the host which has a single device
+     * @throws FsException EBUSY, naming the host that has a single-host device attached
      */
     public Attachment attach(String name, boolean readOnly) {
-        parts.session().renew(); // A host that is refused shall hear the name of this one.
+        parts.session().renew(); // Renew first, so that a refused host is told this host's name.
         Attachment attachment = open(name, readOnly);
         if (attachment instanceof SharedDevice shared) {
             shared.prepare(!readOnly);
@@ -183,11 +190,14 @@ public final class BlockDevices {
         return attachment;
     }
 
-    /** The same for a few requests: a shared device opens only the chunks that they need. */
+    /**
+     * Attaches a device for a few requests. Unlike {@link #attach}, it opens only those chunks of a
+     * shared device that the requests need.
+     */
     public Attachment open(String name, boolean readOnly) {
         Attributes device = find(name);
-        // A SHARED epoch lets each host write. A user who may only read gets the device as a plain
-        // file.
+        // A SHARED epoch lets every host write, so a user with only read permission gets the
+        // device as a plain file.
         if (device.isSharedDevice()
                 && (!readOnly || parts.checked().mayWrite(call, device.inode()))) {
             files.access(call, device.inode(), Modes.READ | Modes.WRITE);
@@ -208,7 +218,10 @@ public final class BlockDevices {
         return lock(name, device, OpenFlags.READ_ONLY, FileLock.Type.EXCLUSIVE);
     }
 
-    /** Only under the lock is it certain that the device keeps its name and its mode. */
+    /**
+     * Locks a device and checks it again, because only under the lock is it certain to keep its
+     * name and its mode.
+     */
     private DeviceLock lock(String name, Attributes device, int flags, FileLock.Type type) {
         var lock = new DeviceLock(parts, call, name, device.inode(), flags, type);
         try {
@@ -244,7 +257,7 @@ public final class BlockDevices {
         return device == null || !device.isRegular() ? null : device;
     }
 
-    /** Makes the directory if need be. */
+    /** Returns the directory of the devices, creating it if necessary. */
     private InodeId directory() {
         Name name = Name.of(DeviceNames.DIRECTORY);
         Attributes directory = volume.findOrMakeDirectory(InodeId.ROOT, name, DIRECTORY_MODE);

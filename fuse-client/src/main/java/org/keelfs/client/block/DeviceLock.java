@@ -15,14 +15,18 @@ import org.keelfs.wire.proto.MetadataProto.Blocker;
 import org.keelfs.wire.proto.MetadataProto.ExplainRequest;
 
 /**
- * An open device file with a flock(2) on it. The lock tells that the device is in use, and by whom.
- * Hosts that write a single device, and commands that change any device, have it exclusively.
+ * An open device file with a flock(2) on it. The lock shows that the device is in use, and by whom.
+ * It is held exclusively by a host that writes a single-host device, and by commands that change
+ * any device.
  */
 final class DeviceLock implements AutoCloseable {
     /** A holder that has missed two renewals is probably dead. */
     private static final long SILENT_MS = 5_000;
 
-    /** The server evicts a dead holder earlier. */
+    /**
+     * How long to wait for an unresponsive holder. The server evicts a dead holder sooner than
+     * this.
+     */
     private static final long EVICTION_NS = 30_000_000_000L;
 
     private static final long PAUSE_NS = 250_000_000;
@@ -116,7 +120,7 @@ final class DeviceLock implements AutoCloseable {
         return parts.files().getAttributes(call, inode).attributes();
     }
 
-    /** Whether the lock has ended with its session. */
+    /** Returns whether the lock was lost because its session ended. */
     boolean isLost() {
         try {
             parts.locks().check(handle);

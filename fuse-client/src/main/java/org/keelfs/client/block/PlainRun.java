@@ -19,7 +19,8 @@ import org.keelfs.register.UncoveredSectors;
 import org.keelfs.register.ValueRun;
 
 /**
- * The plaintext of one run of a request. Encrypts it, or receives it. Used by one round at a time.
+ * The plaintext of one run of consecutive sectors in a request to a shared device. It is encrypted
+ * for a write, or filled with decrypted sectors for a read. Used by one round at a time.
  */
 final class PlainRun implements SharedIo.RunTarget {
     private static final int SECTOR = SectorRun.SECTOR_BYTES;
@@ -30,7 +31,7 @@ final class PlainRun implements SharedIo.RunTarget {
     private final SectorRun run;
     private final ByteBuffer bytes;
 
-    /** Sectors of the run that the answer has filled, from 0. */
+    /** The sectors that the reply has filled, counted from the start of the run. */
     private final BitSet received = new BitSet();
 
     private final UncoveredSectors uncovered;
@@ -43,7 +44,7 @@ final class PlainRun implements SharedIo.RunTarget {
         this.uncovered = new UncoveredSectors(run);
     }
 
-    /** Fills and returns {@code stored}. */
+    /** Encrypts the run into {@code stored}, and returns that buffer. */
     PayloadBuffer encrypt(OpenChunk chunk, Timestamp timestamp, PayloadBuffer stored) {
         ByteBuffer to = stored.bytes();
         try (SectorCipher.Pass pass = cipher.begin()) {
@@ -56,7 +57,10 @@ final class PlainRun implements SharedIo.RunTarget {
         return stored;
     }
 
-    /** Overwrites the plaintext, as the answer does again. */
+    /**
+     * Checks a value by decrypting it. This overwrites the plaintext buffer, which the final reply
+     * overwrites again.
+     */
     @Override
     public boolean isAuthentic(OpenChunk chunk, ValueRun value) {
         if (!run.contains(value.run())) {
@@ -95,7 +99,9 @@ final class PlainRun implements SharedIo.RunTarget {
                 !value.isHole());
     }
 
-    /** Fills the sectors that no value has named from the pack below them. */
+    /**
+     * Fills the sectors that no value has covered from the erasure-coded chunk (pack) beneath them.
+     */
     void readRest(PackReader packs, ChunkPosition at, long pack) {
 
         packs.read(
@@ -108,7 +114,7 @@ final class PlainRun implements SharedIo.RunTarget {
                 });
     }
 
-    /** Fills the holes, and the sectors that were never written. */
+    /** Fills the holes and the sectors that were never written with zeros. */
     void zeroTheRest() {
         for (int i = received.nextClearBit(0); i < run.count(); i = received.nextClearBit(i + 1)) {
             bytes.put(i * SECTOR, ZEROS);

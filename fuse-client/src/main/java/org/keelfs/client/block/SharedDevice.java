@@ -31,17 +31,24 @@ import org.keelfs.register.StampRun;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A device of many hosts, without a cache. Each sector is a register of rule R8. */
+/**
+ * A block device that many hosts can use at once. It has no cache: requests go directly to the
+ * storage nodes, and a write is durable when it returns. Each sector is a register as defined by
+ * rule R8.
+ */
 final class SharedDevice implements BlockDevice, Attachment {
     private static final Logger LOG = LoggerFactory.getLogger(SharedDevice.class);
 
     private static final int SECTOR = SectorRun.SECTOR_BYTES;
     private static final int RUN_SECTORS_MAX = 256;
 
-    /** Encrypted sectors on their way, also to a replica that is late. */
+    /**
+     * The memory limit for encrypted sectors in flight, including those still being sent to a slow
+     * replica.
+     */
     private static final int CIPHERTEXT_BYTES_MAX = 128 << 20;
 
-    /** Chunks that are opened ahead of their use, and how many of them at a time. */
+    /** How many chunks are opened before their first use, and how many of them concurrently. */
     private static final int PREPARED_MAX = 1_024;
 
     private static final int PREPARERS = 16;
@@ -49,13 +56,13 @@ final class SharedDevice implements BlockDevice, Attachment {
     /** The device is ready after this time, and further chunks are opened in the background. */
     private static final int PREPARE_S = 10;
 
-    /** Chunks of one answer about extents. */
+    /** The maximum number of chunks that one call of {@link #extents} covers. */
     private static final int MAPPED_MAX = 16;
 
-    /** Time for the server to tell a new size. */
+    /** How long to wait for the server to report a new size. */
     private static final int SIZE_MS = 1_000;
 
-    /** Pause between two looks at the term of the session. */
+    /** The interval at which the session's term is polled. */
     private static final long TERM_POLL_NS = 50_000_000;
 
     private final BlockParts parts;
@@ -73,7 +80,7 @@ final class SharedDevice implements BlockDevice, Attachment {
     /** Works on the part of a request that lies in one chunk. */
     private interface RunAction {
         /**
-         * @param at bytes of the request in front of the run
+         * @param at the byte offset of the run within the request
          */
         void run(long chunk, SectorRun run, long at);
     }
@@ -92,7 +99,10 @@ final class SharedDevice implements BlockDevice, Attachment {
         this.lock = lock;
     }
 
-    /** Opens the first chunks, so that they work while no metadata server answers. */
+    /**
+     * Opens the first chunks in advance, so that they remain usable while no metadata server
+     * responds.
+     */
     void prepare(boolean creates) {
         long count = Math.min(PREPARED_MAX, FileSize.chunks(size.get(), chunkSectors * SECTOR));
         var next = new AtomicLong();
@@ -172,7 +182,10 @@ final class SharedDevice implements BlockDevice, Attachment {
                 });
     }
 
-    /** Another member may write under a generation that this client lacks. */
+    /**
+     * Reads a run. A failed read is retried if there is a newer key generation, because another
+     * member of the volume may write under a generation that this client lacks.
+     */
     private void readRun(long chunk, SectorRun run, ByteBuffer target) {
         while (true) {
             int generation = keys.volume().generation();
@@ -215,7 +228,10 @@ final class SharedDevice implements BlockDevice, Attachment {
                 });
     }
 
-    /** A revocation in a private volume does not wait for a session whose term is over. */
+    /**
+     * In a private volume, blocks while the session's term has expired. A revocation does not wait
+     * for such a session, so its keys may be outdated.
+     */
     private void awaitNewestKeys() {
         while (keys.volume().isPrivate() && parts.session().leasesLeftNs() == 0) {
             parts.session().requireAdmitted();
@@ -275,7 +291,10 @@ final class SharedDevice implements BlockDevice, Attachment {
         return extents;
     }
 
-    /** Reads and writes need no session. But the lock keeps others from removing the device. */
+    /**
+     * Takes the lock again if it was lost. Reads and writes need no session, but the lock keeps
+     * others from removing the device.
+     */
     @Override
     public void check() {
         if (!lock.isLost()) {

@@ -12,12 +12,15 @@ import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.volume.VolumeFile;
 import org.keelfs.model.SectorRun;
 
-/** A device of one host: a file, with its lease, cache and write buffer. */
+/**
+ * A block device that one host uses. It is accessed as an ordinary file, and so uses the file's
+ * lease, cache and write buffer.
+ */
 final class SingleDevice implements BlockDevice, Attachment {
-    /** Extents of one answer. Each costs a look at the nodes. */
+    /** The maximum number of extents in one reply. Each one costs a query to the storage nodes. */
     private static final int EXTENTS_MAX = 64;
 
-    /** The largest request of the kernel, for which the write buffer is made. */
+    /** The size of the kernel's largest request, for which the write buffer is designed. */
     private static final int PIECE_BYTES = 1 << 20;
 
     private final FileSystem files;
@@ -92,7 +95,7 @@ final class SingleDevice implements BlockDevice, Attachment {
         long end = offset + length;
         for (long at = offset; at < end && extents.size() < EXTENTS_MAX; ) {
             long data = seek(at, OpenFlags.SEEK_DATA, end);
-            // A trim may come between the two looks.
+            // Advance by at least a sector, because a trim may happen between the two seeks.
             long next =
                     data > at
                             ? data

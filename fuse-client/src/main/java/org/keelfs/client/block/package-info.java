@@ -1,4 +1,10 @@
-/** Block devices: files of a volume, used by one host or by many (DESIGN, "Block devices"). */
+/**
+ * Block devices, which are stored as files in a volume (DESIGN, "Block devices"). {@link
+ * BlockDevices} creates, changes and attaches them. A device used by one host is a {@code
+ * SingleDevice}, which goes through the file system and its cache. A device used by many hosts is a
+ * {@code SharedDevice}, which reads and writes the storage nodes without a cache. In both cases a
+ * {@code DeviceLock} marks the device as in use.
+ */
 @NullMarked
 package org.keelfs.client.block;
 

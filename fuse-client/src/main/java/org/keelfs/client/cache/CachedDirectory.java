@@ -16,22 +16,24 @@ import org.keelfs.model.Name;
 import org.keelfs.schema.EntryRow;
 
 /**
- * Entries of one directory that a lease allows to cache: some names with their inodes, some names
- * known to be absent, or the complete list. Guarded by itself.
+ * The cached entries of one directory, which are valid while the mount holds a lease on it. The
+ * cache may know some entries and some names that are absent, or the complete listing. Guarded by
+ * itself.
  *
- * <p>An answer of the server may be older than a change by this mount. So a caller takes a {@link
- * #ticket} before it asks, and passes it in with the answer. The cache ignores the answer when a
- * change came in between.
+ * <p>A reply from the server may be older than a change made by this mount. A caller therefore
+ * takes a {@link #ticket} before it sends a request, and passes the ticket in with the reply. The
+ * cache ignores the reply if a change happened in between.
  */
 public final class CachedDirectory {
     /**
-     * Entries to cache of one directory, about 150 bytes each. A larger directory keeps its latest
-     * entries, which a program that goes through it needs. If this mount has seen the directory
-     * grow, a filter tells which names are absent. So adding files stays fast.
+     * The maximum number of cached entries per directory, at about 150 bytes each. For a larger
+     * directory the most recent entries are kept, because an application that scans it needs those.
+     * If this mount has seen the directory grow, a filter identifies absent names, so that adding
+     * files stays fast.
      */
     static final int ENTRIES_MAX = 100_000;
 
-    /** A position behind every entry. */
+    /** A position beyond every entry. */
     public static final long END = Long.MAX_VALUE;
 
     /** An entry: inode, type, and its position, which is the readdir cookie. */
@@ -42,7 +44,7 @@ public final class CachedDirectory {
     /** Number of entries in the whole cache. */
     private final AtomicLong total;
 
-    /** The entry that was learnt first comes first. */
+    /** The cached entries, in the order in which they were learned. */
     private final Map<Name, Child> children = new LinkedHashMap<>();
 
     private final TreeMap<Long, Name> byPosition = new TreeMap<>();
@@ -51,8 +53,9 @@ public final class CachedDirectory {
     private long knownTo;
 
     /**
-     * For a directory that was complete until it grew too large, or with which mounts take turns: a
-     * filter with all names that are not in {@link #children}. Otherwise null.
+     * A filter that contains all names missing from {@link #children}. It exists for a directory
+     * that was complete until it grew too large, or that several mounts use in turn, and is null
+     * otherwise.
      */
     private @Nullable NameFilter names;
 
@@ -83,7 +86,10 @@ public final class CachedDirectory {
         return windows.computeIfAbsent(need, PrefetchWindow::new);
     }
 
-    /** The child; a child with inode 0 for a name known to be absent; null when unknown. */
+    /**
+     * Returns the child, a child with inode 0 if the name is known to be absent, or null if this is
+     * unknown.
+     */
     public synchronized @Nullable Child find(Name name) {
         Child child = children.get(name);
         boolean knowsAll = isComplete() || (names != null && !names.mayHave(name));
@@ -104,7 +110,7 @@ public final class CachedDirectory {
         return knownTo;
     }
 
-    /** Whether a further entry would push another one out. */
+    /** Returns whether adding an entry would evict another one. */
     public synchronized boolean isFull() {
         return children.size() >= ENTRIES_MAX;
     }
@@ -114,7 +120,10 @@ public final class CachedDirectory {
         return isComplete() || names != null;
     }
 
-    /** Takes a filter if it has the names of all entries before {@link #nextPosition}. */
+    /**
+     * Adopts a filter, provided that it covers the names of all entries before {@link
+     * #nextPosition}.
+     */
     public synchronized void learnNames(long ticket, NameFilter all) {
         if (isGood(ticket)
                 && !dropped
@@ -140,24 +149,35 @@ public final class CachedDirectory {
         return nextPosition;
     }
 
-    /** A change of this mount used a position. Call it between beginChange and endChange. */
+    /**
+     * Records the next position after a change by this mount has used one. Call it between
+     * beginChange and endChange.
+     */
     public synchronized void nextPosition(long position) {
         nextPosition = position;
     }
 
-    /** The server's answer to a question with this ticket. */
+    /**
+     * Records the next position from the server's reply to a request that was sent with this
+     * ticket.
+     */
     public synchronized void learnNextPosition(long ticket, long position) {
         if (isGood(ticket)) {
             nextPosition = Math.max(nextPosition, position);
         }
     }
 
-    /** Take a ticket before asking the server. -1 while a change is in progress. */
+    /**
+     * Returns a ticket, which the caller takes before it sends a request to the server. The result
+     * is -1, which is never valid, while a change is in progress.
+     */
     public synchronized long ticket() {
         return changesUnderWay > 0 ? -1 : changes;
     }
 
-    /** A change of this directory will now be sent. */
+    /**
+     * Announces that a change to this directory is about to be sent, which invalidates all tickets.
+     */
     public synchronized void beginChange() {
         changesUnderWay++;
         changes++;
@@ -169,7 +189,7 @@ public final class CachedDirectory {
         changes++;
     }
 
-    /** Whether an answer with this ticket is still valid. */
+    /** Returns whether a reply with this ticket is still valid. */
     private boolean isGood(long ticket) {
         return ticket >= 0 && ticket == changes;
     }
@@ -187,9 +207,10 @@ public final class CachedDirectory {
     }
 
     /**
-     * The caller has read and cached all entries behind {@code after}, up to {@code last}, since it
-     * took the ticket. The list is complete when such pages cover it from its start to {@link
-     * #END}. Pages after a gap do not count: the cache may lack the entries in the gap.
+     * Records that, since taking the ticket, the caller has read and cached all entries beyond
+     * {@code after}, up to {@code last}. The listing is complete once such pages cover it from the
+     * start to {@link #END}. Pages that follow a gap are ignored, because the cache may lack the
+     * entries in the gap.
      */
     public synchronized void learnListed(long ticket, long after, long last) {
         if (!isGood(ticket) || dropped || after > knownTo || children.size() >= ENTRIES_MAX) {
@@ -203,7 +224,10 @@ public final class CachedDirectory {
         }
     }
 
-    /** A change of this mount added the name. Call it between beginChange and endChange. */
+    /**
+     * Records an entry that a change by this mount has added. Call it between beginChange and
+     * endChange.
+     */
     public synchronized void put(Name name, Child child) {
         if (children.size() >= ENTRIES_MAX && !children.containsKey(name)) {
             if (isComplete() && names == null) {
@@ -230,7 +254,7 @@ public final class CachedDirectory {
         }
     }
 
-    /** A change of this mount removed the name. */
+    /** Records that a change by this mount has removed an entry. */
     public synchronized void putAbsence(Name name) {
         remove(name);
         if (!isComplete() && children.size() < ENTRIES_MAX) {
@@ -248,7 +272,7 @@ public final class CachedDirectory {
         }
     }
 
-    /** The name is unknown from now on, even if the directory was complete. */
+    /** Marks the name as unknown, even if the directory was complete. */
     public synchronized void forget(Name name) {
         remove(name);
         mayHave(name);
@@ -264,7 +288,10 @@ public final class CachedDirectory {
     /** One entry of a listing. */
     public record Listed(Name name, Child child) {}
 
-    /** The first entry behind a position, or null at the end. Only for a complete directory. */
+    /**
+     * Returns the first entry after a position, or null at the end. Valid only for a complete
+     * directory.
+     */
     public synchronized @Nullable Listed after(long position) {
         Map.Entry<Long, Name> next = byPosition.higherEntry(position);
         if (next == null) {
@@ -274,7 +301,10 @@ public final class CachedDirectory {
         return child == null ? null : new Listed(next.getValue(), child);
     }
 
-    /** Known entries behind a position, in their order. There may be others between them. */
+    /**
+     * Returns the known entries after a position, in order. There may be unknown entries between
+     * them.
+     */
     public synchronized List<Child> following(long position, int limit) {
         return byPosition.tailMap(position, false).values().stream()
                 .limit(limit)
@@ -303,15 +333,17 @@ public final class CachedDirectory {
         knownTo = 0;
     }
 
-    /** The cache has removed this directory. This object keeps nothing from now on. */
+    /**
+     * Called when the cache has removed this directory. This object stores nothing from then on.
+     */
     synchronized void drop() {
         dropped = true;
         shrink();
     }
 
     /**
-     * How often a name counts against a limit of entries. A long name doubles the heap of its
-     * entry.
+     * Returns how many entries a name counts as against an entry limit. A long name doubles the
+     * heap usage of its entry.
      */
     public static int weight(Name name) {
         return name.length() > 64 ? 2 : 1;

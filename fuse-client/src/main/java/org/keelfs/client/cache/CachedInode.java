@@ -18,10 +18,10 @@ public record CachedInode(
         byte @Nullable [] symlinkTarget) {
     private static final Name ACCESS_ACL = Name.of("system.posix_acl_access");
 
-    /** Heap for the objects around one xattr or target. */
+    /** The heap overhead of the objects that wrap one xattr or symlink target. */
     private static final int OVERHEAD_BYTES = 200;
 
-    /** Heap for the xattrs and the symlink target. */
+    /** Returns the heap usage of the xattrs and the symlink target, in bytes. */
     int extraBytes() {
         int bytes = symlinkTarget == null ? 0 : OVERHEAD_BYTES + symlinkTarget.length;
         if (xattrs != null) {
@@ -32,7 +32,10 @@ public record CachedInode(
         return bytes;
     }
 
-    /** A copy with the xattrs and the symlink target of an older value if this one has none. */
+    /**
+     * Returns a copy that takes the xattrs and the symlink target from an older value wherever this
+     * one lacks them.
+     */
     CachedInode completedBy(CachedInode old) {
         return new CachedInode(
                 attributes,
@@ -41,8 +44,8 @@ public record CachedInode(
     }
 
     /**
-     * A copy with other attributes, unless they are older. When the mode changed, a cached access
-     * list is dropped: chmod(2) sets its mask.
+     * Returns a copy with the given attributes, unless they are older. If the mode has changed, a
+     * cached access ACL is dropped, because chmod(2) sets its mask.
      */
     CachedInode with(Attributes newer) {
         if (newer.version() < attributes.version()) {

@@ -14,23 +14,27 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
 /**
- * Attributes, xattrs and directory entries, filled under leases and emptied by recalls. The cache
- * knows no leases: its readers make sure that they hold one. Thread-safe, with limits for all
- * counts.
+ * The mount's cache of attributes, xattrs and directory entries, which saves round trips to the
+ * metadata server. It is filled under leases and invalidated by lease recalls. The cache itself
+ * knows nothing about leases, so its readers must make sure that they hold one. Thread-safe, and
+ * all of its parts are bounded.
  */
 public final class MetadataCache {
-    /** Names to remember, about 150 bytes each. */
+    /** How many inodes' last known names are remembered, at about 150 bytes each. */
     static final int LAST_SEEN_MAX = 50_000;
 
-    /** Removed inodes that a program may still have open, about 150 bytes each. */
+    /**
+     * How many removed inodes are remembered, because an application may still have them open.
+     * About 150 bytes each.
+     */
     private static final int REMOVED_MAX = 1_000;
 
     /** Longer paths are shown without their beginning. */
     private static final int DEPTH_MAX = 40;
 
     /**
-     * Entries of all directories together, about 250 bytes of heap each. This limits the memory for
-     * a walk through a tree of any size, to a sixth of the heap at most.
+     * The maximum number of entries in all directories together, at about 250 bytes of heap each.
+     * This limits a walk through a tree of any size to at most a sixth of the heap.
      */
     static final int ENTRIES_MAX =
             (int) Math.min(250_000, Runtime.getRuntime().maxMemory() / 6 / 250);
@@ -38,7 +42,7 @@ public final class MetadataCache {
     /** Directories to shrink at a time when there are too many entries. */
     private static final int COLDEST = 64;
 
-    /** Filters that outlive a lease, 2 MiB each. */
+    /** How many name filters are kept beyond the end of a lease, at 2 MiB each. */
     private static final int FILTERS_MAX = 8;
 
     /** Heap for all xattrs and symlink targets. One inode may have 256 KiB of xattrs. */
@@ -50,21 +54,24 @@ public final class MetadataCache {
     private final Cache<InodeId, CachedDirectory> directories;
 
     /**
-     * {@link CachedInode#extraBytes} of the inodes that have some. An inode that is evicted here
-     * keeps its attributes: users of its lease need them.
+     * The {@link CachedInode#extraBytes} of the inodes that have any. An inode that is evicted from
+     * here keeps its attributes, because the users of its lease need them.
      */
     private final Cache<InodeId, Integer> extras;
 
     /**
-     * Where an inode was last seen, the latest one last. Not a cache of Caffeine: when that is
-     * full, it prefers frequent entries to new ones. But a program that goes through a tree needs
-     * the new ones. Guarded by itself.
+     * Where each inode was last seen, in LRU order. This is not a Caffeine cache, because a full
+     * one prefers frequently used entries to new ones, whereas an application that walks a tree
+     * needs the new ones. Guarded by itself.
      */
     private final Map<InodeId, LastSeen> lastSeen = BoundedMap.lru(LAST_SEEN_MAX);
 
     private final Cache<InodeId, Attributes> removed;
 
-    /** Where an inode was last seen. For messages and guesses: the name may be out of date. */
+    /**
+     * The directory entry at which an inode was last seen. It may be out of date, so it serves only
+     * for messages and guesses.
+     */
     public record LastSeen(InodeId parent, Name name) {}
 
     /**
@@ -95,7 +102,10 @@ public final class MetadataCache {
                         .build();
     }
 
-    /** The caller evicts entries itself: waking another thread costs more than that. */
+    /**
+     * Returns the builder of a bounded cache that evicts on the calling thread, because waking
+     * another thread costs more than the eviction.
+     */
     private static Caffeine<Object, Object> bounded(long entriesMax) {
         return Caffeine.newBuilder().maximumSize(entriesMax).executor(Runnable::run);
     }
@@ -118,8 +128,8 @@ public final class MetadataCache {
     }
 
     /**
-     * Stores a change of this mount under WRITE, which is always the newest. Keeps known xattrs and
-     * symlink target if the new value has none.
+     * Stores a change that this mount made under a WRITE lease, which is always the newest version.
+     * Keeps the known xattrs and symlink target if the new value has none.
      */
     public void replace(CachedInode changed) {
         merge(changed, (old, fresh) -> fresh.completedBy(old));
@@ -153,7 +163,7 @@ public final class MetadataCache {
         removed.put(last.inode(), last.withLinkCount(0));
     }
 
-    /** The last attributes of an inode that this mount removed lately, or null. */
+    /** Returns the last attributes of an inode that this mount removed recently, or null. */
     public @Nullable Attributes removed(InodeId inode) {
         return removed.getIfPresent(inode);
     }
@@ -171,9 +181,10 @@ public final class MetadataCache {
     }
 
     /**
-     * Path of an inode within the volume, or its number when no name is remembered. For messages.
+     * Returns the path of an inode within the volume for use in messages, or its number if no name
+     * is remembered.
      *
-     * @param shown gives the name for people from a directory and a stored name
+     * @param shown converts a directory and a stored name into the name to show to users
      */
     public String path(InodeId inode, BiFunction<InodeId, Name, Name> shown) {
         String path = "";
@@ -185,7 +196,10 @@ public final class MetadataCache {
         return path.isEmpty() ? inode.toString() : path;
     }
 
-    /** The same with the stored names. */
+    /**
+     * Returns the path of an inode with the names in their stored form, or its number if no name is
+     * remembered.
+     */
     public String path(InodeId inode) {
         return path(inode, (_, name) -> name);
     }
@@ -201,7 +215,9 @@ public final class MetadataCache {
         return directories.get(inode, id -> new CachedDirectory(entries));
     }
 
-    /** Makes room, first in directories that were not used for long. */
+    /**
+     * Evicts entries, starting with the directories that have not been used for the longest time.
+     */
     private void shrink(InodeId inUse) {
         long wanted = ENTRIES_MAX / 4 * 3L;
         directories.policy().eviction().stream()
@@ -223,12 +239,15 @@ public final class MetadataCache {
         return entries.get();
     }
 
-    /** This mount has just made the directory and holds a lease on it. */
+    /** Records a directory that this mount has just created and holds a lease on. */
     public void learnNewDirectory(InodeId inode, InodeId parent) {
         directories.put(inode, CachedDirectory.newlyMade(parent, entries));
     }
 
-    /** The names that this mount has listed in a directory under any lease, or null. */
+    /**
+     * Returns a filter of the names that this mount has listed in a directory under any lease, or
+     * null.
+     */
     public @Nullable NameFilter namesSeen(InodeId directory) {
         NameFilter seen = filters.getIfPresent(directory);
         return seen == null || seen.isFull() ? null : seen;
@@ -242,8 +261,8 @@ public final class MetadataCache {
     }
 
     /**
-     * The server may have lost an entry of this mount that was listed early, and may give its
-     * position to another name.
+     * Discards the name filters. A restarted server may have lost an entry of this mount that was
+     * listed early, and may reuse its position for another name.
      */
     public void onServerRestarted() {
         filters.invalidateAll();

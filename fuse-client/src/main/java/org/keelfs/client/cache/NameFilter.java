@@ -5,9 +5,9 @@ import java.util.List;
 import org.keelfs.model.Name;
 
 /**
- * Recognises most names that are absent from a directory. A Bloom filter [1] with two bits for each
- * name: of a directory with a million names, it fails to know one absent name in 70. Guarded by
- * itself.
+ * Recognizes most names that are absent from a directory, without caching its entries. It is a
+ * Bloom filter [1] with two bits per name, so for a directory with a million names it fails to
+ * recognize one absent name in 70. Guarded by itself.
  *
  * <p>[1] Bloom: Space/time trade-offs in hash coding with allowable errors, 1970.
  */
@@ -25,8 +25,9 @@ public final class NameFilter {
     NameFilter() {}
 
     /**
-     * The filter has the names of all entries up to this position. This needs no lease: an entry
-     * never changes its name, and a new one gets a higher position.
+     * Returns the position up to which the filter contains the names of all entries. This holds
+     * without a lease, because an entry never changes its name, and a new entry gets a higher
+     * position.
      */
     public synchronized long listedTo() {
         return listedTo;
@@ -39,7 +40,10 @@ public final class NameFilter {
         listedTo = Math.max(listedTo, position);
     }
 
-    /** Whether the filter fails for one absent name in 20. Removed names stay in the filter. */
+    /**
+     * Returns whether the false positive rate has reached one in 20. Removed names stay in the
+     * filter.
+     */
     synchronized boolean isFull() {
         return listed > BITS / 8;
     }
@@ -50,7 +54,7 @@ public final class NameFilter {
         bits.set(second(hash));
     }
 
-    /** False: this name was never added. */
+    /** Returns false only if this name was never added. */
     synchronized boolean mayHave(Name name) {
         long hash = hash(name);
         return bits.get(first(hash)) && bits.get(second(hash));

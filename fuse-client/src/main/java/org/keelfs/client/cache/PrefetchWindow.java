@@ -5,36 +5,49 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides which entries of one list to prefetch for one need (DESIGN, "Prefetch"). The list is a
- * directory, or the open handles of a mount. Pure; guarded by itself.
+ * Decides which entries of a list to prefetch, so that an application that goes through many files
+ * does not pay a round trip for each (DESIGN, "Prefetch"). The list is a directory or the open
+ * handles of a mount, and each kind of data ({@link Need}) has its own window. Performs no I/O;
+ * guarded by itself.
  *
- * <p>Each miss earns credit, and credit buys the next entries that are not fetched yet. A
- * prefetched entry that the program uses earns as much as a miss. A thread that has just used
- * prefetched entries brings credit to its next directory.
+ * <p>A credit scheme bounds the cost of wrong guesses. Each cache miss earns credit, which is spent
+ * on the next entries that have not been fetched yet. A prefetched entry that the application uses
+ * earns as much as a miss. A thread that has just used prefetched entries carries credit into its
+ * next directory.
  */
 public final class PrefetchWindow {
     /** Stands for the last position of a list that the mount does not know completely. */
     public static final long UNLISTED = -1;
 
     /**
-     * Entries that one miss pays for. A miss costs as much as five entries of a batch. So a wrong
-     * guess costs about three times as much as the program's work so far.
+     * The credit, in entries, that one miss earns. A miss costs as much as five entries of a batch,
+     * so a wrong guess costs about three times as much as the application's work so far.
      */
     static final int CREDIT_PER_MISS = 16;
 
-    /** Fewer misses buy nothing: many programs need only one or two files. */
+    /**
+     * Fewer misses than this trigger no prefetch, because many applications need only one or two
+     * files.
+     */
     static final int MISSES_MIN = 3;
 
-    /** Credit that a thread brings from its last directory. Most directories are smaller. */
+    /**
+     * The credit that a thread carries over from its previous directory. Most directories have
+     * fewer entries than this.
+     */
     static final int CARRIED_CREDIT = 128;
 
     /**
-     * Uses belong together if at most so many entries lie between them. Scattered uses belong
-     * together if the mount had at most so many misses in other lists between them.
+     * Two accesses are treated as part of one scan if at most this many entries lie between them.
+     * Scattered accesses are treated as related if the mount had at most this many misses in other
+     * lists between them.
      */
     static final int GAP_MAX = 16;
 
-    /** After this time without a use the window starts anew: the next program may differ. */
+    /**
+     * The window is reset after this time without an access, because the next application may
+     * behave differently.
+     */
     static final long IDLE_NS = 2_000_000_000L;
 
     /** A thread that goes through a tree reaches its next directory within this time. */
@@ -42,7 +55,7 @@ public final class PrefetchWindow {
 
     /** A kind of thing to prefetch. */
     public enum Need {
-        /** Names, with the attributes that need no recall. */
+        /** Directory entries, with those attributes that need no lease recall. */
         NAME(512),
         /** Attributes with READ leases. */
         READ(512),
@@ -51,7 +64,10 @@ public final class PrefetchWindow {
         /** The bytes of small files. */
         BYTES(64);
 
-        /** Entries of the largest batch: one call, or 4 MiB of bytes. */
+        /**
+         * The maximum number of entries in a batch, which corresponds to one call, or to 4 MiB of
+         * file data.
+         */
         final int batchMax;
 
         Need(int batchMax) {
@@ -60,9 +76,9 @@ public final class PrefetchWindow {
     }
 
     /**
-     * Entries to fetch.
+     * A range of entries to fetch.
      *
-     * @param after position in front of the first entry
+     * @param after the position that precedes the first entry
      */
     public record Batch(long after, int entries) {
         private boolean contains(long position) {
@@ -71,25 +87,28 @@ public final class PrefetchWindow {
     }
 
     /**
-     * A thread uses an entry.
+     * An access to an entry by a thread.
      *
-     * @param mayCarry false keeps the thread's credit out of this window
+     * @param mayCarry whether the thread may carry credit into this window
      */
     public record Use(Trail trail, int thread, long nowNs, boolean mayCarry) {}
 
-    /** Shared by the windows of one need in a mount. Guarded by itself. */
+    /**
+     * The recent hits and misses across all windows of one need in a mount, which lets a thread
+     * carry credit from one window to the next. Guarded by itself.
+     */
     public static final class Trail {
         private long misses;
         private int thread = -1;
         private long hitNs;
 
-        /** A thread has gained from a prefetch. */
+        /** Records that a thread has benefited from a prefetch. */
         public synchronized void onHit(int byThread, long nowNs) {
             thread = byThread;
             hitNs = nowNs;
         }
 
-        /** Whether this thread has just gained from a prefetch. */
+        /** Returns whether this thread has just benefited from a prefetch. */
         public synchronized boolean carriesCredit(int ofThread, long nowNs) {
             return thread == ofThread && nowNs - hitNs < NEXT_DIRECTORY_NS;
         }
@@ -105,7 +124,7 @@ public final class PrefetchWindow {
 
     private final int batchMax;
 
-    /** Ranges of fetched positions without overlaps: the first position, and the last one. */
+    /** The disjoint ranges of fetched positions, as a map from the first position to the last. */
     private final TreeMap<Long, Long> fetched = new TreeMap<>();
 
     private @Nullable Batch latest;
@@ -114,13 +133,13 @@ public final class PrefetchWindow {
     /** Position of the last use, or 0. */
     private long last;
 
-    /** Uses in ascending order, up to the last one. */
+    /** The number of consecutive accesses in ascending order, ending with the last one. */
     private int inOrder;
 
     private boolean used;
     private long usedNs;
 
-    /** Number of this window's last miss among those of its trail. */
+    /** The sequence number of this window's last miss among the misses of its trail. */
     private long missNumber;
 
     public PrefetchWindow(Need need) {
@@ -128,10 +147,12 @@ public final class PrefetchWindow {
     }
 
     /**
-     * The mount lacks the entry at this position. Returns a batch with this entry, or null.
+     * Records a cache miss at this position. Returns a batch that includes the entry, or null for
+     * no prefetch.
      *
-     * @param end the last position of the list, or {@link #UNLISTED}. Without a listing only a
-     *     program that goes in order saves credit: scattered misses may never meet a batch.
+     * @param end the last position of the list, or {@link #UNLISTED}. Without a listing, only an
+     *     application that proceeds in order accumulates credit, because scattered misses may never
+     *     hit a batch.
      */
     public synchronized @Nullable Batch onMiss(Use use, long position, long end) {
         boolean carries = begin(use);
@@ -146,7 +167,8 @@ public final class PrefetchWindow {
         }
         Map.Entry<Long, Long> range = rangeOf(position);
         if (range != null) {
-            // Another mount has taken the entry back. Scattered misses must not start a fight.
+            // The entry was fetched before, so another mount has taken it back. Scattered misses
+            // must not make the two mounts fight over it.
             if (inOrder < MISSES_MIN) {
                 credit = inOrder * CREDIT_PER_MISS;
                 return null;
@@ -158,9 +180,10 @@ public final class PrefetchWindow {
     }
 
     /**
-     * The mount lacks a name, whose position only the server knows. Returns a batch or null.
+     * Records a miss for a name whose position only the server knows. Returns a batch to fetch, or
+     * null.
      *
-     * @param knownTo the mount knows all names up to this position
+     * @param knownTo the position up to which the mount knows all directory entries
      */
     public synchronized @Nullable Batch onUnknownName(Use use, long knownTo) {
         boolean carries = begin(use);
@@ -171,7 +194,10 @@ public final class PrefetchWindow {
         return buy(nextUnfetched(knownTo + 1), UNLISTED, false);
     }
 
-    /** The mount has the entry at this position. A prefetched one lets the thread carry credit. */
+    /**
+     * Records a cache hit at this position. A hit on a prefetched entry lets the thread carry
+     * credit.
+     */
     public synchronized void onHit(Use use, long position) {
         if (position != last
                 && rangeOf(position) != null
@@ -183,8 +209,8 @@ public final class PrefetchWindow {
     }
 
     /**
-     * {@link #onMiss} and {@link #onHit} in one, for a caller that fetches in the background. The
-     * next batch begins while the program uses the latest one.
+     * Combines {@link #onMiss} and {@link #onHit}, for a caller that fetches in the background. The
+     * next batch is started while the application uses the latest one.
      */
     public synchronized @Nullable Batch onUse(Use use, long position, long end) {
         if (position == last || rangeOf(position) == null || use.nowNs - usedNs >= IDLE_NS) {
@@ -195,7 +221,8 @@ public final class PrefetchWindow {
         boolean ascends = moveTo(position, false);
         earn(CREDIT_PER_MISS);
         if (inOrder >= MISSES_MIN) {
-            // The program has used these entries up. Its next pass needs them fetched again.
+            // The application has consumed these entries, so its next pass has to fetch them
+            // again.
             forgetBefore(position);
         }
         Map.Entry<Long, Long> range = rangeOf(position);
@@ -209,7 +236,10 @@ public final class PrefetchWindow {
         return ascends || range.getKey() == 1 ? null : buy(range.getKey() - 1, end, true);
     }
 
-    /** A batch has reached up to this position. Positions have gaps where entries were removed. */
+    /**
+     * Records the last position that a batch actually reached. This can be further than planned,
+     * because removed entries leave gaps in the positions.
+     */
     public synchronized void onFetched(Batch batch, long lastPosition) {
         if (lastPosition > batch.after + batch.entries) {
             markFetched(batch.after + 1, lastPosition);
@@ -220,7 +250,7 @@ public final class PrefetchWindow {
         }
     }
 
-    /** Starts anew after a pause. Returns whether the thread brings credit. */
+    /** Resets the window after a pause. Returns whether the thread carries credit into it. */
     private boolean begin(Use use) {
         boolean anew = !used || use.nowNs - usedNs >= IDLE_NS;
         used = true;
@@ -235,7 +265,10 @@ public final class PrefetchWindow {
         return anew && use.mayCarry && use.trail.carriesCredit(use.thread, use.nowNs);
     }
 
-    /** Returns whether few misses in other lists came since the last one here. */
+    /**
+     * Counts a miss, and returns whether only a few misses in other lists have occurred since the
+     * last one here.
+     */
     private boolean countMiss(Use use) {
         long before = missNumber;
         missNumber = use.trail.countMiss();
@@ -243,8 +276,9 @@ public final class PrefetchWindow {
     }
 
     /**
-     * Entries of the latest batch that the program has used unseen: the kernel answers most hits
-     * itself. A miss right beside the batch shows that the program went through the batch.
+     * Estimates how many entries of the latest batch the application has used without the mount
+     * noticing, because the kernel serves most hits itself. A miss right next to the batch shows
+     * that the application went through the batch.
      */
     private int passedEntries(long position) {
         if (latest == null || !latest.contains(last) || latest.contains(position)) {
@@ -257,7 +291,9 @@ public final class PrefetchWindow {
         return gap > GAP_MAX ? 0 : Math.clamp(Math.abs(position - last), 0, batchMax);
     }
 
-    /** Returns whether the program goes on in ascending order. */
+    /**
+     * Moves to a position, and returns whether the application is proceeding in ascending order.
+     */
     private boolean moveTo(long position, boolean passedBatch) {
         boolean ascends =
                 last != 0 && position > last && (passedBatch || position - last <= GAP_MAX);
@@ -271,9 +307,9 @@ public final class PrefetchWindow {
     }
 
     /**
-     * Spends the credit on unfetched entries from this position on.
+     * Spends the credit on entries that have not been fetched, starting at this position.
      *
-     * @param alsoBefore whether the remaining credit buys the entries in front of the position
+     * @param alsoBefore whether the remaining credit is spent on the entries before the position
      */
     private @Nullable Batch buy(long position, long end, boolean alsoBefore) {
         if (credit < MISSES_MIN * CREDIT_PER_MISS) {

@@ -1,4 +1,7 @@
-/** Attributes, entries and absence, filled under leases and emptied by recalls. */
+/**
+ * Caches of inode attributes, directory entries and negative entries. They are filled under leases,
+ * and invalidated when the metadata server recalls a lease.
+ */
 @NullMarked
 package org.keelfs.client.cache;
 

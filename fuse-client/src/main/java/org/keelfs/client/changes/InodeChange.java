@@ -6,16 +6,18 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
 /**
- * How an inode differs between two snapshots. A path is a list of plain names; that of the root is
- * empty.
+ * How an inode differs between two snapshots. A path is a list of decrypted names, which is empty
+ * for the root.
  *
- * @param inode its live number
- * @param before all its paths in the older snapshot; none if it was added
- * @param after all its paths in the newer one; none if it was removed
- * @param attributes mode, owner, mtime, flags or xattrs differ. Also set if it was added or removed
- * @param contents the size or the chunks of a regular file differ. Also set if it was added or
+ * @param inode its number in the live volume
+ * @param before all its paths in the older snapshot; empty if it was added
+ * @param after all its paths in the newer snapshot; empty if it was removed
+ * @param attributes whether mode, owner, mtime, flags or xattrs differ. Also set if it was added or
  *     removed
- * @param moved its own names differ. The rename of a directory above it does not count
+ * @param contents whether the size or the chunks of a regular file differ. Also set if it was added
+ *     or removed
+ * @param moved whether its own directory entries differ. Renaming an ancestor directory does not
+ *     set this
  */
 public record InodeChange(
         InodeId inode,

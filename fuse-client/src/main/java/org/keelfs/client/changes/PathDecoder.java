@@ -12,7 +12,8 @@ import org.keelfs.wire.proto.ChangeProto.StoredPath;
 import org.keelfs.wire.proto.ChangeProto.WatchEvent;
 
 /**
- * Turns the stored paths of one reply into plain ones. Decrypts each name once. Not thread-safe.
+ * Decrypts the stored paths in one reply from the metadata server. Each name is decrypted only
+ * once. Not thread-safe.
  */
 public final class PathDecoder {
     private final BiFunction<InodeId, Name, Name> plain;

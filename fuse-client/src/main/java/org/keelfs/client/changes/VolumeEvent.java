@@ -5,12 +5,12 @@ import org.keelfs.model.Name;
 import org.keelfs.wire.proto.ChangeProto.WatchEvent;
 
 /**
- * A durable change by any host. A path is a list of plain names.
+ * A durable change to a volume, made by any host. A path is a list of decrypted names.
  *
- * @param target the other path of a rename or an exchange; else empty
- * @param directory whether the path is one
- * @param timeMs milliseconds since 1970, at the server
- * @param client the name in the certificate of the host or person
+ * @param target the other path of a rename or an exchange, and otherwise empty
+ * @param directory whether the path is a directory
+ * @param timeMs milliseconds since 1970, by the server's clock
+ * @param client the name in the certificate of the host or user
  */
 public record VolumeEvent(
         WatchEvent.Action action,
@@ -21,8 +21,8 @@ public record VolumeEvent(
         int uid,
         String client) {
     /**
-     * Whether the event changes a directory or anything below it. A rename above the directory
-     * does, and a lost event may.
+     * Returns whether the event affects a directory or anything below it. Renaming one of its
+     * ancestors does, and a lost event may.
      */
     public boolean concerns(List<Name> top) {
         return switch (action) {

@@ -34,27 +34,30 @@ import org.keelfs.model.InodeId;
 import org.keelfs.register.WholeChunk;
 
 /**
- * {@link FileData} over {@link ChunkIo}. {@link WriteBuffer} puts writes into {@link FilePages};
- * {@link Flusher} and {@link RunSender} send them. Reads come from the pages, which {@link Fetcher}
- * fills. {@link ReadAhead} decides how far it reads ahead. Thread-safe.
+ * The mount's cache of file data, which implements {@link FileData} on top of {@link ChunkIo}. It
+ * keeps decrypted sectors in memory, so that applications need not wait for the storage nodes on
+ * each read and write. {@link WriteBuffer} copies writes into a file's {@link FilePages}, and
+ * {@link Flusher} and {@link RunSender} write them back. Reads are served from the same pages,
+ * which {@link Fetcher} fills, and {@link ReadAhead} decides how far to read ahead. Thread-safe.
  */
 public final class BufferedFileData implements FileData, AutoCloseable {
     private static final long TICK_MS = 250;
 
     /**
-     * Files with sectors in memory, clean or dirty. Each takes about 1 kB of heap besides its
-     * sectors. Above this limit clean files are dropped, in no order.
+     * The maximum number of files with sectors in memory, clean or dirty. Each takes about 1 kB of
+     * heap besides its sectors. Above this limit, clean files are dropped in no particular order.
      */
     private static final int FILES_MAX = 8_192;
 
     /**
-     * Callers wait this much longer than quorum operations. So a failure arrives with its reason.
+     * Callers wait this much longer than quorum operations do, so that they get the actual cause of
+     * a failure.
      */
     private static final long GRACE_MS = 1_000;
 
     /**
-     * Encrypted runs in flight: over twice the sender's window. So two files with silent nodes
-     * leave room for others.
+     * The memory limit for encrypted runs in flight. It is more than twice the sender's window, so
+     * that two files with unreachable nodes still leave buffer space for other files.
      */
     private static final long CIPHERTEXT_BYTES_MAX = 56L << 20;
 
@@ -74,14 +77,14 @@ public final class BufferedFileData implements FileData, AutoCloseable {
     private final ScheduledFuture<?> ticker;
 
     /**
-     * Starts ticking.
+     * Creates the cache and starts its periodic tick.
      *
      * @param placeable whether the metadata server knows the truncations of a file, so that its
-     *     chunks can get nodes. Background write-back leaves other files for later: one call gets
-     *     the layouts of many files, and all would wait. Must not wait, nor take a lock of an
-     *     operation
-     * @param workers starts a virtual thread for each task; tasks may wait
-     * @param timer for short ticks
+     *     chunks can be placed on nodes. Background write-back postpones other files, because one
+     *     call fetches the layouts of many files and all of them would wait. It must not block, nor
+     *     take a lock of an operation
+     * @param workers starts a virtual thread for each task; tasks may block
+     * @param timer runs the short periodic ticks
      */
     public BufferedFileData(
             DataConfig config,
@@ -135,8 +138,8 @@ public final class BufferedFileData implements FileData, AutoCloseable {
         FilePages file = pages(inode);
         long at = offset;
         while (target.hasRemaining()) {
-            // A reader that may wait reads piece by piece: it then holds one run of the cache at
-            // most. A reader that may not wait gets all or nothing.
+            // A reader that may block reads piece by piece, so that it holds at most one run of
+            // the cache. A reader that may not block gets all or nothing.
             int piece = mayBlock ? Math.min(target.remaining(), pieceAt(at)) : target.remaining();
             target.limit(target.position() + piece);
             boolean done = readPiece(file, at, target, mayBlock, deadlineNs);
@@ -194,8 +197,8 @@ public final class BufferedFileData implements FileData, AutoCloseable {
                 try {
                     fetcher.fetch(file, from, end, deadlineNs);
                 } catch (FsException e) {
-                    // This may be the failure of an opening that began before this read. Try once
-                    // more.
+                    // The failure may come from an attempt to open the chunk that began before
+                    // this read, so retry once.
                     if (again || e.errno() != Errno.EIO) {
                         throw e;
                     }
@@ -298,7 +301,10 @@ public final class BufferedFileData implements FileData, AutoCloseable {
         }
     }
 
-    /** Bytes from this offset to the end of a full run that begins in its sector. */
+    /**
+     * Returns the number of bytes from this offset to the end of a maximum-length run that starts
+     * in the offset's sector.
+     */
     private static int pieceAt(long offset) {
         return RunSplitter.RUN_SECTORS_MAX * RunSplitter.SECTOR
                 - (int) (offset & (RunSplitter.SECTOR - 1));
@@ -388,7 +394,8 @@ public final class BufferedFileData implements FileData, AutoCloseable {
 
     @Override
     public void trim(InodeId inode, long from, long to) {
-        // Erase the whole last sector: a truncation may have dropped its unsent zeros.
+        // Erase the whole last sector, because a truncation may have dropped its zeros before they
+        // were written back.
         long end = RunSplitter.sectorEnd(to) << RunSplitter.SECTOR_SHIFT;
         // tar(1) would take the file for a hole if uncounted sectors were subtracted.
         pinned(inode, file -> eraser.punch(file, from, end, false, deadline()));
@@ -458,7 +465,10 @@ public final class BufferedFileData implements FileData, AutoCloseable {
         var _ = parts.waits().await(io.open(wants), parts.deadlines().next(), "layout");
     }
 
-    /** Why the last write-back failed, or null. Without an inode: of any file. */
+    /**
+     * Returns why the last write-back of a file failed, or null if it did not. If the inode is
+     * null, any file is considered.
+     */
     public @Nullable String writeBackFailure(@Nullable InodeId inode) {
         return files.entrySet().stream()
                 .filter(entry -> inode == null || inode.equals(entry.getKey()))
@@ -507,7 +517,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
         }
         try (var _ = file.lock.hold()) {
             boolean settled = file.settled != null && !file.gone;
-            // Fetches in progress count too.
+            // Fetches in progress also prevent parking.
             if (!settled || file.isDirty() || !file.fetches.isEmpty() || file.pins > 0) {
                 return false;
             }
@@ -622,7 +632,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
     private FilePages pages(InodeId inode) {
         FilePages known = files.get(inode);
         if (known != null && known.parked) {
-            // No lease has confirmed these pages.
+            // The pages are parked, and no lease has revalidated them.
             boolean _ = abandon(inode);
             known = null;
         }
@@ -635,7 +645,9 @@ public final class BufferedFileData implements FileData, AutoCloseable {
         return System.nanoTime() + parts.timeoutNs();
     }
 
-    /** Drops clean sectors, but not their layouts, like a full cache. For tests. */
+    /**
+     * Drops clean sectors but keeps their layouts, as eviction from a full cache would. For tests.
+     */
     void forgetClean(InodeId inode) {
         parts.cache().give(pages(inode).dropClean());
     }

@@ -10,13 +10,17 @@ import org.keelfs.crypto.MasterKey;
 import org.keelfs.crypto.VolumeKeys;
 
 /**
- * Makes the keys of new chunks, and keeps the decrypted keys of the last used chunks. Thread-safe.
+ * Generates the encryption keys of new chunks, and caches the decrypted keys of recently used
+ * chunks. Thread-safe.
  */
 public final class ChunkKeys {
-    /** About 400 bytes each. A missing key costs some microseconds. */
+    /** The size of the cache. A key takes about 400 bytes, and a miss costs a few microseconds. */
     private static final int KEYS_MAX = 2 * Flusher.SENDING_FILES_MAX;
 
-    /** A new generation makes another master key, so the older entries are never found again. */
+    /**
+     * A cache key. A new key generation has a different master key, so older entries are never
+     * found again.
+     */
     private record Wrapped(MasterKey master, ByteBuffer bytes) {}
 
     private final VolumeKeys volume;
@@ -42,12 +46,17 @@ public final class ChunkKeys {
         return wrapped;
     }
 
-    /** The key to decrypt a chunk. EIO when it belongs to another volume. */
+    /**
+     * Returns the key for decrypting a chunk. Throws EIO if the chunk belongs to another volume.
+     */
     public ChunkKey forReads(OpenChunk chunk) {
         return of(volume.master(), chunk);
     }
 
-    /** The key to encrypt a chunk. Also EIO while the newest generation is missing. */
+    /**
+     * Returns the key for encrypting a chunk. Throws EIO if the chunk belongs to another volume, or
+     * while the newest key generation is missing.
+     */
     public ChunkKey forWrites(OpenChunk chunk) {
         return of(volume.masterForWrites(), chunk);
     }

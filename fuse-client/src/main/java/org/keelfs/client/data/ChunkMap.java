@@ -7,11 +7,11 @@ import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.model.InodeId;
 
 /**
- * Finds the existing chunks of a file, so that holes cost no call for each index: a file may reach
- * over 2^43 chunks. Thread-safe.
+ * Finds the chunks that exist in a file, so that operations on a sparse file need not make a call
+ * for every chunk index. A file can span 2^43 chunks. Thread-safe.
  */
 final class ChunkMap {
-    /** Chunks whose indexes or layouts one call asks for. */
+    /** The maximum number of chunks whose indexes or layouts are requested in one call. */
     static final int CHUNKS_MAX = 256;
 
     private final ChunkIo io;
@@ -24,13 +24,19 @@ final class ChunkMap {
         this.splitter = parts.splitter();
     }
 
-    /** At most {@link #CHUNKS_MAX} indexes from this one on. A shorter list ends the file. */
+    /**
+     * Returns at most {@link #CHUNKS_MAX} indexes of existing chunks, starting at this one. A
+     * shorter list means that the file has no further chunks.
+     */
     List<Long> find(InodeId inode, long fromIndex, long deadlineNs) {
         return waits.await(io.find(inode, fromIndex, CHUNKS_MAX), deadlineNs, "map of " + inode)
                 .indexes();
     }
 
-    /** The sector indexes {@code [from, end)} that may lie in chunks, ascending. */
+    /**
+     * Iterates in ascending order over those parts of the sector range {@code [from, end)} that may
+     * lie in existing chunks.
+     */
     Runs runs(InodeId inode, long from, long end, long deadlineNs) {
         return new Runs(inode, from, end, deadlineNs);
     }
@@ -41,7 +47,7 @@ final class ChunkMap {
         private final long end;
         private final long deadlineNs;
 
-        /** Everything in front of this sector index was returned. */
+        /** Everything before this sector index has been returned. */
         private long from;
 
         private Runs(InodeId inode, long from, long end, long deadlineNs) {

@@ -9,22 +9,23 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
 
 /**
- * Hands out frames. When none is free, it takes those of clean sectors that were not used lately.
- * Thread-safe.
+ * Allocates memory pages for cached sectors. If no page is free, it evicts clean sectors that have
+ * not been used recently. Thread-safe.
  */
 final class CleanCache {
-    /* CLOCK over blocks [1]: a hand goes round and spares each block that was used since its last
-     * visit. This approximates LRU, and a hit touches no shared state. The hand skips a block whose
-     * file is locked: the caller may hold another file's lock, and waiting would need an order of
-     * locks.
+    /*
+     * Eviction uses CLOCK over blocks [1]: a hand cycles through the blocks and spares each one
+     * that was used since its last visit. This approximates LRU, and a hit touches no shared
+     * state. The hand skips a block whose file is locked, because the caller may hold another
+     * file's lock, and waiting would require a lock order.
      *
      * [1] Corbato: A paging experiment with the Multics system, 1968.
      */
 
-    /** Pause between attempts while every frame is dirty or in flight. */
+    /** The pause between attempts while every page is dirty or in flight. */
     private static final long RETRY_NS = 1_000_000;
 
-    /** 16 MiB. */
+    /** The most pages by which one {@link #resize} shrinks the cache, which is 16 MiB. */
     private static final int SHRINK_FRAMES_MAX = 4_096;
 
     private final PagePool pool;
@@ -45,7 +46,7 @@ final class CleanCache {
         putBack(block);
     }
 
-    /** Returns null when this many frames are not available now. */
+    /** Allocates this many pages, or returns null if they are not available now. */
     @Nullable PageList tryTake(int count) {
         var list = new PageList(count);
         for (int attempt = 0; attempt < 3; attempt++) {
@@ -58,7 +59,7 @@ final class CleanCache {
         return null;
     }
 
-    /** Waits for this many frames. EIO at the deadline. */
+    /** Allocates this many pages, waiting if necessary. Throws EIO at the deadline. */
     PageList take(int count, long deadlineNs) {
         for (; ; ) {
             PageList list = tryTake(count);
@@ -81,8 +82,8 @@ final class CleanCache {
     }
 
     /**
-     * Forgets dropped blocks: each keeps its file in memory. Limits the number of blocks that hold
-     * only zeros and so have no frames.
+     * Removes dropped blocks from the clock, because each keeps its file in memory. It also limits
+     * the number of blocks that hold only zeros and therefore have no pages.
      */
     void bound() {
         int surplus = forgetDropped() - pool.framesMax();
@@ -96,8 +97,9 @@ final class CleanCache {
     }
 
     /**
-     * Changes the number of frames that may take memory. It falls by {@link #SHRINK_FRAMES_MAX} at
-     * most, so that callers of {@link #take} need not wait for a long eviction.
+     * Changes the number of pages that may occupy memory. The limit falls by at most {@link
+     * #SHRINK_FRAMES_MAX} per call, so that callers of {@link #take} need not wait for a long
+     * eviction.
      */
     void resize(int frames) {
         int limit = Math.max(frames, pool.residentCount() - SHRINK_FRAMES_MAX);
@@ -120,7 +122,7 @@ final class CleanCache {
 
     private void evict(int count) {
         var freed = new PageList(count + PageBlock.SECTORS);
-        // Two rounds: the first clears the marks of use, the second takes frames.
+        // Make up to two rounds: the first clears the reference bits, and the second evicts pages.
         for (int left = 2 * size(); left > 0 && freed.count < count; left--) {
             sweep(freed);
         }

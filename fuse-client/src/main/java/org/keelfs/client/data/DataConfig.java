@@ -3,15 +3,18 @@ package org.keelfs.client.data;
 import org.keelfs.model.SectorRun;
 
 /**
- * Limits of the data path of one mount.
+ * The limits of one mount's data path.
  *
- * @param chunkBytes of the volume; a multiple of 1 MiB
- * @param dirtyBytesMax bytes that wait for write-back; above it writers wait
- * @param dirtyBytesFirst the same until the line has shown its rate; see {@link DirtyLimit}
- * @param cleanBytesMax further bytes for clean decrypted sectors; see {@link #framesBeside}
- * @param dirtyAgeMs age at which dirty bytes are sent, so that they are durable within 5 s
- * @param readAheadBytesMax of one sequential reader, unless the delay of the nodes needs more
- * @param operationTimeoutMs after which an operation ends with EIO
+ * @param chunkBytes the volume's chunk size, a multiple of 1 MiB
+ * @param dirtyBytesMax the maximum of dirty bytes, above which writers block
+ * @param dirtyBytesFirst the initial limit on dirty bytes, until the link has shown its throughput;
+ *     see {@link DirtyLimit}
+ * @param cleanBytesMax additional bytes for clean decrypted sectors; see {@link #framesBeside}
+ * @param dirtyAgeMs the age at which dirty bytes are written back, so that they are durable within
+ *     5 s
+ * @param readAheadBytesMax the read-ahead limit of one sequential reader, unless the latency of the
+ *     nodes requires more
+ * @param operationTimeoutMs the time after which an operation fails with EIO
  */
 public record DataConfig(
         int chunkBytes,
@@ -32,7 +35,7 @@ public record DataConfig(
      */
     public static final long OTHER_BYTES = 240L << 20;
 
-    /** The clean cache keeps this much in any case: the read-ahead of two readers. */
+    /** The clean cache never shrinks below this size, which is the read-ahead of two readers. */
     private static final long CLEAN_BYTES_MIN = 2 * READ_AHEAD_BYTES_MAX;
 
     public DataConfig {
@@ -44,7 +47,7 @@ public record DataConfig(
         }
     }
 
-    /** With the whole buffer from the start. */
+    /** Creates a configuration in which the whole write buffer is available from the start. */
     public DataConfig(
             int chunkBytes,
             long dirtyBytesMax,
@@ -71,9 +74,10 @@ public record DataConfig(
     }
 
     /**
-     * Frames that may take memory while the rest of the process takes this many bytes. The clean
-     * cache makes room for a heap that has grown, so the process keeps its size. The kernel caches
-     * most sectors too, but only the mount has leases.
+     * Returns how many pages may occupy memory while the rest of the process uses this many bytes.
+     * The clean cache shrinks as the heap grows, so that the process keeps its size. It is the
+     * cache that gives way because the kernel also caches most sectors, whereas only the mount
+     * holds leases.
      */
     int framesBeside(long otherBytes) {
         long cleanBytes =

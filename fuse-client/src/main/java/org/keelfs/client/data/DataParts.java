@@ -10,11 +10,11 @@ import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.crypto.SectorCipher;
 
 /**
- * Objects that the classes of this package share. {@link BufferedFileData} makes them once.
+ * The objects that the classes of this package share. {@link BufferedFileData} creates them once.
  *
- * @param workers run decryption for read-ahead and write-back; their tasks may wait
- * @param ciphertexts buffers of encrypted runs
- * @param deadlines of operations
+ * @param workers run decryption for read-ahead and write-back; their tasks may block
+ * @param ciphertexts buffers for encrypted runs
+ * @param deadlines the deadlines of operations
  */
 record DataParts(
         ChunkIo io,

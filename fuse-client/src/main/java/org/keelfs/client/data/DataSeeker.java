@@ -18,13 +18,14 @@ import org.keelfs.model.SectorRun;
 import org.keelfs.register.StampRun;
 
 /**
- * SEEK_DATA and SEEK_HOLE: combines the nodes' sectors with the dirty sectors in memory.
- * Thread-safe.
+ * Implements SEEK_DATA and SEEK_HOLE, and counts allocated sectors. It combines the sectors stored
+ * on the nodes with the dirty sectors in memory. Thread-safe.
  */
 final class DataSeeker {
-    /* Dirty sectors are read first, then the nodes are asked. So every sector is seen: one that is
-     * stored meanwhile was dirty at the first look, and one that was stored before is in the nodes'
-     * answer.
+    /*
+     * The dirty sectors are read first, and the nodes are queried afterwards, so that no sector is
+     * missed: one that is written back in between was still dirty in the first step, and one that
+     * was written back earlier is in the nodes' reply.
      */
 
     private final ChunkIo io;
@@ -63,7 +64,7 @@ final class DataSeeker {
         /** Indexes of existing chunks that the search has not reached, ascending. */
         private final ArrayDeque<Long> found = new ArrayDeque<>();
 
-        /** Whether the file has no chunks behind these. */
+        /** Whether the file has no further chunks after those found. */
         private boolean foundAll;
 
         Seek(FilePages file, long offset, long size, long deadlineNs) {
@@ -98,7 +99,10 @@ final class DataSeeker {
             return Math.max(offset, sectorIndex << RunSplitter.SECTOR_SHIFT);
         }
 
-        /** The first sector index with data, or without, in a chunk, or -1. */
+        /**
+         * Returns the index of the first sector in a chunk that has data (or, if {@code data} is
+         * false, that is a hole), or -1 if there is none.
+         */
         private long sectorIn(long index, boolean data) {
             LookupResult opened =
                     open(file, List.of(index), ChunkIo.Use.READ, deadlineNs).getFirst();

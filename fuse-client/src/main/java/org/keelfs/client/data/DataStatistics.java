@@ -3,7 +3,10 @@ package org.keelfs.client.data;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.LongAdder;
 
-/** Counts the bytes in memory, and the reads that they answered. Thread-safe. */
+/**
+ * Statistics of the data cache: its memory use, its hits and misses, and the progress of
+ * write-back. Thread-safe.
+ */
 public final class DataStatistics {
     /** Longer than the pause between two attempts of write-back. */
     private static final long REFUSED_NS = 5_000_000_000L;
@@ -37,7 +40,7 @@ public final class DataStatistics {
         refusedNs = System.nanoTime();
     }
 
-    /** Whether a dirty run has found no space a moment ago. */
+    /** Returns whether a write-back has recently failed for lack of space. */
     boolean isWaitingForSpace() {
         return System.nanoTime() - refusedNs < REFUSED_NS;
     }
@@ -47,12 +50,12 @@ public final class DataStatistics {
         return refusedRuns.sum();
     }
 
-    /** Dirty bytes are on their way over a slow link, where one run may take a minute. */
+    /** Records that dirty bytes are in flight over a slow link, where one run may take a minute. */
     void onSlowWriteBack() {
         slowTicks.increment();
     }
 
-    /** A number that grows while dirty bytes move. */
+    /** Returns a counter that increases as long as write-back makes progress. */
     public long writeBackSteps() {
         return storedRuns.sum() + slowTicks.sum();
     }

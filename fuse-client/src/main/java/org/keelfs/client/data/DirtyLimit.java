@@ -5,12 +5,13 @@ import java.util.function.LongSupplier;
 import org.keelfs.base.TransferProgress;
 
 /**
- * Keeps the dirty bytes at what the line stores in some seconds. An fsync, an unmount and another
- * host that wants a file all wait for these bytes. Thread-safe.
+ * Limits the dirty bytes to what the network link can write back in a few seconds. This bounds the
+ * delay of an fsync, an unmount, or another host that needs a file, all of which wait for these
+ * bytes. Thread-safe.
  *
- * <p>The limit starts low and grows by each stored byte, as in TCP's slow start. So on a fast line
- * the limit is the whole buffer after a few round trips. While the line is slow the limit also
- * decays, and settles at the rate times {@link #DRAIN_NS}.
+ * <p>The limit starts low and grows by each byte stored, as in TCP's slow start, so on a fast link
+ * it reaches the size of the whole buffer after a few round trips. While the link is slow the limit
+ * also decays, and settles at the throughput times {@link #DRAIN_NS}.
  */
 final class DirtyLimit {
     /** The dirty bytes are stored within about this time. */
@@ -19,10 +20,15 @@ final class DirtyLimit {
     /** Smaller runs would spend a slow link on headers and round trips. */
     private static final long BYTES_MIN = 256 << 10;
 
-    /** On a line that was slow within this time, only a pause this long counts as silence. */
+    /**
+     * On a link that was slow within this time, only a pause of this length means that the nodes
+     * are unresponsive.
+     */
     private static final long NARROW_NS = 10_000_000_000L;
 
-    /** Dirty bytes also go by truncation and deletion, which wake no writer. */
+    /**
+     * Writers poll, because truncation and deletion also reduce the dirty bytes but wake no writer.
+     */
     private static final long POLL_INTERVAL_MS = 50;
 
     private final long bytesMax;
@@ -53,13 +59,13 @@ final class DirtyLimit {
         this.storedNs = tickNs;
     }
 
-    /** Whether writers have to wait for the line. A full buffer is not this class's concern. */
+    /** Returns whether writers have to wait for the link. A full buffer is handled elsewhere. */
     boolean isReached() {
         long limit = bytes;
         return limit < bytesMax && dirtyBytes.getAsLong() >= limit;
     }
 
-    /** So many bytes are at a majority now. */
+    /** Records that this many bytes have been stored at a majority of replicas. */
     void onStored(long stored) {
         if (bytes < bytesMax) {
             synchronized (this) {
@@ -81,8 +87,8 @@ final class DirtyLimit {
     }
 
     /**
-     * Waits until the dirty bytes are below the limit. If nothing moves, the nodes are silent or
-     * full, and the line is not the reason. Writers then get the whole buffer.
+     * Waits until the dirty bytes are below the limit. If nothing makes progress, the cause is not
+     * a slow link but unreachable or full nodes, and writers then get the whole buffer.
      *
      * @param flush starts the write-back of all files
      */

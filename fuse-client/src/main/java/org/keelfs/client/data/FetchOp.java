@@ -8,8 +8,8 @@ import org.keelfs.client.quorum.OpenChunk;
 import org.keelfs.client.quorum.ReadValues;
 
 /**
- * Sectors on their way from the nodes into the cache. Guarded by the file's lock, except where a
- * field says otherwise.
+ * A read in progress, which brings a run of sectors from the nodes into the cache. Guarded by the
+ * file's lock, except where a field says otherwise.
  */
 final class FetchOp {
     final FilePages file;
@@ -20,21 +20,22 @@ final class FetchOp {
     /** Completes when the sectors are in the cache, or with the failure. */
     final CompletableFuture<@Nullable Void> done = new CompletableFuture<>();
 
-    /** The thread that sets this flag decrypts. */
+    /** The thread that sets this flag is the one that decrypts the reply. */
     final AtomicBoolean claimed = new AtomicBoolean();
 
     /**
-     * Sectors that were written or dropped since the fetch began. The nodes' answer for them is
-     * old.
+     * The sectors that were written or dropped since the fetch began, and for which the nodes'
+     * reply is therefore stale.
      */
     private final long[] outdated = new long[RunSplitter.RUN_SECTORS_MAX / Long.SIZE];
 
     /**
-     * An answer of the nodes.
+     * A reply from the nodes.
      *
-     * @param chunk null when there is no such chunk
-     * @param values null when there is no such chunk
-     * @param pack has the sectors that no value names; 0: they are zeros
+     * @param chunk null if there is no such chunk
+     * @param values null if there is no such chunk
+     * @param pack the erasure-coded chunk (pack) that holds the sectors that no value covers, or 0
+     *     if those sectors are zeros
      */
     record Arrived(@Nullable OpenChunk chunk, @Nullable ReadValues values, long pack) {}
 

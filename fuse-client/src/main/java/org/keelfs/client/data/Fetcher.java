@@ -30,13 +30,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reads sectors from the nodes into the cache and decrypts them. There is one fetch of a sector at
- * a time: other readers wait for it. Thread-safe.
+ * Handles cache misses and read-ahead: reads sectors from the storage nodes, decrypts them, and
+ * puts them into the cache. Only one fetch of a sector runs at a time, and other readers wait for
+ * it. A sector that fails authentication is read again from another replica. Thread-safe.
  */
 final class Fetcher {
     private static final Logger LOG = LoggerFactory.getLogger(Fetcher.class);
 
-    /** Replicas to try for a sector with a wrong tag. More than any replica set has. */
+    /**
+     * How many replicas to try for a sector with a wrong authentication tag. This is more than any
+     * replica set has.
+     */
     private static final int DAMAGE_RETRIES_MAX = 8;
 
     private final ChunkIo io;
@@ -79,8 +83,8 @@ final class Fetcher {
         try {
             for (int i = 0; i < own.size(); i++) {
                 waits.awaitEnd(arrivals.get(i), deadlineNs, what);
-                // The read of a pack waits again. A worker does it, so that this wait keeps its
-                // deadline.
+                // Reading an erasure-coded chunk (pack) blocks again. A worker does that, so that
+                // this wait keeps its deadline.
                 if (arrivals.get(i)
                         .handle((arrived, _) -> arrived != null && arrived.pack() == 0)
                         .join()) {
@@ -128,10 +132,10 @@ final class Fetcher {
     }
 
     /**
-     * Fetches the missing sectors in front of this sector index. After a failure the reader that
-     * needs a sector fetches it again.
+     * Fetches the missing sectors before this sector index. After a failure, the reader that needs
+     * a sector fetches it again.
      *
-     * @return completes, never with a failure, when no fetch is in progress any more
+     * @return a future that completes, never exceptionally, when the fetches have finished
      */
     CompletableFuture<?> begin(FilePages file, long end) {
         var own = new ArrayList<FetchOp>();
@@ -146,7 +150,7 @@ final class Fetcher {
         return allDone(own);
     }
 
-    /** The piece has one permit. The end of its last fetch returns the permit. */
+    /** Returns the piece's read-ahead permit when its last fetch has finished. */
     private void countAhead(List<FetchOp> own, int before) {
         var piece = List.copyOf(own.subList(before, own.size()));
         Waits.forget(allDone(piece).whenComplete((_, _) -> aheadRuns.release()));
@@ -159,7 +163,10 @@ final class Fetcher {
                         .toArray(CompletableFuture<?>[]::new));
     }
 
-    /** Begins fetches of sectors that are missing and not being fetched. The file is locked. */
+    /**
+     * Begins fetches of the sectors that are missing and not already being fetched. The caller
+     * holds the file's lock.
+     */
     private void begin(
             FilePages file, long from, long end, List<FetchOp> own, List<FetchOp> others) {
         for (FetchOp op : file.fetches) {
@@ -293,7 +300,7 @@ final class Fetcher {
         cache.give(spare);
     }
 
-    /** Fills the frames of these sectors from the pack. Gives all frames back if that fails. */
+    /** Fills the pages of these sectors from the pack. Frees all pages if that fails. */
     private void readPack(FetchOp op, long pack, BitSet sectors, int[] frames, PageList spare) {
         var at = new ChunkPosition(op.file.inode, op.where.chunkIndex());
         try {
@@ -304,8 +311,8 @@ final class Fetcher {
                     sectors,
                     (sector, plain, from) -> {
                         if (spare.count == 0) {
-                            // Only now: a read that waits for silent nodes must hold no memory of
-                            // the cache.
+                            // Allocate only now, because a read that waits for unreachable nodes
+                            // must not hold cache memory.
                             spare.addAll(
                                     cache.take(
                                             sectors.get(sector, sectors.length()).cardinality(),
@@ -346,9 +353,10 @@ final class Fetcher {
     }
 
     /**
-     * Decrypts into frames. Reads a damaged run from another replica. Releases the values.
+     * Decrypts the values into pages, and releases them. A damaged run is read again from another
+     * replica.
      *
-     * @param unnamed gets the sectors that are to come from the pack below the chunk
+     * @param unnamed receives the sectors that have to come from the pack beneath the chunk
      */
     private PageList decrypt(
             FetchOp op, OpenChunk chunk, ReadValues first, int[] frames, BitSet unnamed) {
@@ -373,7 +381,8 @@ final class Fetcher {
                 return spare;
             } catch (DamagedSectorException e) {
                 giveBack(frames, spare);
-                // Another member may write under a generation that this mount lacks.
+                // The sector need not be damaged: another member of the volume may write under a
+                // key generation that this mount lacks.
                 if (!keys.volume().hasLaterThan(generation)) {
                     LOG.warn(
                             "{} of {} from {}: {}",

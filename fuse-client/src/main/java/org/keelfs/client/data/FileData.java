@@ -13,69 +13,73 @@ import org.keelfs.model.InodeId;
 import org.keelfs.register.WholeChunk;
 
 /**
- * Contents of files: dirty sectors in a limited buffer, clean sectors in a limited cache,
- * read-ahead, encryption, quorum I/O. It knows offsets and bytes. Leases, sizes, times and
- * permissions belong to the callers.
+ * Reads and writes the contents of files. Behind this interface are a bounded buffer of dirty
+ * sectors, a bounded cache of clean sectors, read-ahead, encryption and quorum I/O. It deals only
+ * in offsets and bytes: leases, file sizes, times and permissions are the callers' responsibility.
  *
- * <p>The caller holds the lease READ for reads and WRITE for writes. Reads and writes of one inode
- * may run at the same time, but {@code truncate} and {@code trim} must run alone. Blocking calls
- * run on virtual threads. Failures are {@link org.keelfs.base.FsException}: EIO, ENOSPC, ESTALE
- * (the file is deleted), EINTR. A call that waits too long gets EIO at its deadline.
+ * <p>The caller holds a READ lease for reads and a WRITE lease for writes. Reads and writes of one
+ * inode may run concurrently, but {@code truncate} and {@code trim} must run alone. Blocking calls
+ * run on virtual threads. Failures are thrown as {@link org.keelfs.base.FsException} with EIO,
+ * ENOSPC, ESTALE (the file is deleted) or EINTR. A call that is still waiting at its deadline fails
+ * with EIO.
  */
 public interface FileData {
     /**
-     * Fills all of {@code target}. The caller has cut it at the end of the file. Bytes that were
-     * never written are zeros. Returns false and reads nothing when {@code mayBlock} is false and
-     * some bytes are not in memory.
+     * Fills all of {@code target}, which the caller has already limited to the end of the file.
+     * Bytes that were never written read as zeros. Returns false and reads nothing if {@code
+     * mayBlock} is false and some bytes are not in memory.
      */
     boolean read(InodeId inode, long offset, ByteBuffer target, boolean mayBlock);
 
     /**
-     * Puts all of {@code source} into the write buffer. Returns false and takes nothing when {@code
-     * mayBlock} is false and the write would have to wait for room, or for the rest of a partial
-     * sector.
+     * Copies all of {@code source} into the write buffer. Returns false and copies nothing if
+     * {@code mayBlock} is false and the write would have to wait for buffer space, or for the rest
+     * of a partial sector to be read.
      *
-     * @param sizeBefore the file's size: sectors behind it are zero and are not read
+     * @param sizeBefore the file's size before the write; sectors beyond it are zeros and need not
+     *     be read
      */
     boolean write(InodeId inode, long offset, ByteBuffer source, long sizeBefore, boolean mayBlock);
 
     /**
-     * Makes everything written before this call durable at a majority. Throws the failure of a
-     * write-back whose data is still in doubt or lost, unless {@link #markDeleted} was called.
+     * Makes everything written before this call durable at a majority of replicas. Throws the
+     * failure of a write-back whose data is still in doubt or lost, unless {@link #markDeleted} was
+     * called.
      */
     void flush(InodeId inode);
 
     /**
-     * Begins to flush small files. One call gets the layouts of all. The caller then flushes each
-     * file by itself, and hears of failures there. If several were dirty, all other files follow in
-     * the background.
+     * Starts flushing several small files, fetching all their layouts in one call. The caller then
+     * flushes each file individually, which is where failures are reported. If several of them were
+     * dirty, all other dirty files are flushed afterwards in the background.
      *
-     * @return completes, never with a failure, when these flushes have ended
+     * @return a future that completes, never exceptionally, when these flushes have finished
      */
     CompletableFuture<?> flushTogether(Collection<InodeId> inodes);
 
     /**
-     * Files that the background has made durable since the last call. Their size, times and change
-     * in allocated sectors should now go to the metadata server.
+     * Returns the files that background write-back has made durable since the last call. The caller
+     * should now send their size, times and change in allocated sectors to the metadata server.
      */
     List<InodeId> takeFlushed();
 
     /**
-     * Passes on the change in allocated sectors since the last call, for the metadata server.
-     * {@link #unreportedSectors} counts the sectors until {@code to} has returned.
+     * Passes the change in allocated sectors since the last call to {@code to}, for the metadata
+     * server. {@link #unreportedSectors} includes these sectors until {@code to} has returned.
      */
     void tellAllocatedDelta(InodeId inode, LongConsumer to);
 
     /**
-     * Allocated sectors that the metadata server does not know yet. Dirty sectors count at once,
-     * like delayed allocations in ext4: tar(1) and cp(1) take a file without blocks for a hole. A
-     * sector that is overwritten may count twice.
+     * Returns the number of allocated sectors that the metadata server does not know about yet.
+     * Dirty sectors are included at once, like delayed allocations in ext4, because tar(1) and
+     * cp(1) treat a file without blocks as a hole. An overwritten sector may be counted twice.
      */
     long unreportedSectors(InodeId inode);
 
     /**
-     * Number of write-backs of the file that have begun, or -1 while one is in progress. A
-     * write-back beside a truncation may put bytes behind the new end into a new chunk.
+     * Returns the number of write-backs of the file that have begun, or -1 while one is in
+     * progress. Callers need this because a write-back that runs concurrently with a truncation may
+     * put bytes beyond the new end into a new chunk.
      */
     int writeBacks(InodeId inode);
 
@@ -95,10 +99,10 @@ public interface FileData {
     List<InodeId> dirtyInodes();
 
     /**
-     * The file now ends at {@code newSize}. Drops buffered and cached sectors beyond it. Forgets
-     * the layouts of chunks beyond the end, which the server has dropped. Waits for writes in
-     * flight there. Writes nothing, so it needs no space. The caller calls {@link #trim} before the
-     * file grows.
+     * Truncates the cached file to {@code newSize}. It drops the dirty and clean sectors beyond the
+     * new end, waits for writes in flight there, and forgets the layouts of the chunks beyond it,
+     * which the server has dropped. It writes nothing, so it needs no free space. The caller must
+     * call {@link #trim} before the file grows again.
      */
     void truncate(InodeId inode, long oldSize, long newSize);
 
@@ -109,9 +113,9 @@ public interface FileData {
     void punch(InodeId inode, long from, long to);
 
     /**
-     * Like punch, but only in existing chunks, and to the end of the sector of {@code to}. A new
-     * holder of WRITE calls this before the file grows (DESIGN, "Files and chunks", size after a
-     * crash).
+     * Erases a range like {@link #punch}, but only in existing chunks, and up to the end of the
+     * sector that contains {@code to}. A new holder of the WRITE lease calls this before the file
+     * grows (DESIGN, "Files and chunks", size after a crash).
      */
     void trim(InodeId inode, long from, long to);
 
@@ -126,8 +130,8 @@ public interface FileData {
     long allocated(InodeId inode, long first, long end);
 
     /**
-     * The file has other chunks at {@code [first, end)} now. Forgets clean sectors and layouts
-     * there. No sector there may be dirty.
+     * Discards the clean sectors and layouts of the chunks {@code [first, end)}, after other chunks
+     * have replaced them. No sector in that range may be dirty.
      */
     void replaced(InodeId inode, long first, long end);
 
@@ -138,8 +142,8 @@ public interface FileData {
     long seek(InodeId inode, long offset, long size, boolean data);
 
     /**
-     * The chunks of which every replica has everything (R4), for a lease that is returned with
-     * everything flushed.
+     * Returns the chunks whose replicas all have every write (R4), for a lease that is being
+     * returned with everything flushed.
      */
     List<WholeChunk> handOver(InodeId inode);
 
@@ -150,18 +154,19 @@ public interface FileData {
     boolean isInDoubt(InodeId inode);
 
     /**
-     * Reads whole files into memory before a program asks for them, all together. The caller uses
-     * their leases until the end. Never waits.
+     * Prefetches whole files into memory, all in one batch, before an application asks for them.
+     * The caller keeps their leases in use until the prefetch has finished. Never blocks.
      *
-     * @param sizes of the files, in bytes; each file has one chunk at most. 0: only the layout of
-     *     its first chunk
-     * @return completes at the end, also when files could not be read
+     * @param sizes the size of each file in bytes, at most one chunk. A size of 0 fetches only the
+     *     layout of the file's first chunk
+     * @return a future that completes when the prefetch has finished, even if some files could not
+     *     be read
      */
     CompletableFuture<?> fetchAhead(Map<InodeId, Long> sizes);
 
     /**
-     * Why bytes of the inode are still dirty, or null when the last write-back did not fail.
-     * Write-back tries again.
+     * Returns the error of the inode's last write-back, or null if it did not fail. The bytes stay
+     * dirty, and write-back is retried.
      */
     @Nullable Errno failure(InodeId inode);
 
@@ -169,52 +174,54 @@ public interface FileData {
     boolean isOpenForWrites(InodeId inode, long offset, int length);
 
     /**
-     * Creates or copies the chunks of this range now, as its write-back would. ENOSPC without room.
+     * Creates or copies the chunks of this range now, as its write-back would. Throws ENOSPC if
+     * there is no free space.
      */
     void openForWrites(InodeId inode, long offset, int length);
 
     /**
-     * Everything is flushed and the lease is being returned. The sectors in memory may be valid
-     * again under a later lease; see {@link #resume}.
+     * Records that everything is flushed and the lease is about to be returned. The sectors in
+     * memory may become valid again under a later lease; see {@link #resume}.
      *
-     * @param generation of the lease
-     * @param version of the inode under it
+     * @param generation the generation of the lease
+     * @param version the version of the inode under that lease
      */
     void settle(InodeId inode, long generation, long version);
 
     /**
-     * The lease is returned. Forgets layouts and epochs of the inode, and keeps the sectors that
-     * {@link #settle} marked. Returns false when there are none: then the caller forgets
-     * everything.
+     * Sets the cached sectors aside when the lease is returned. It forgets the inode's layouts and
+     * epochs, but keeps the sectors that {@link #settle} marked. Returns false if there are none,
+     * in which case the caller discards everything.
      */
     boolean park(InodeId inode);
 
     /**
-     * A new lease has arrived. Call this before anything else under the lease.
+     * Revalidates or discards the parked sectors when a new lease arrives. Call this before
+     * anything else under the lease.
      *
-     * @param version of the inode under it
-     * @param certainSince lease generation from which an unchanged version also means unchanged
-     *     bytes; 0: never
+     * @param version the version of the inode under the new lease
+     * @param certainSince the lease generation from which an unchanged version also implies
+     *     unchanged bytes, or 0 if it never does
      */
     void resume(InodeId inode, long version, long certainSince);
 
     /**
-     * The file no longer exists. Call this before {@link #abandon}, so that a flush in progress
-     * does not report the dropped bytes as lost. Never waits.
+     * Records that the file no longer exists. Call this before {@link #abandon}, so that a flush in
+     * progress does not report the dropped bytes as lost. Never blocks.
      */
     void markDeleted(InodeId inode);
 
     /**
-     * The lease is lost. Forgets all sectors, layouts and epochs of the inode. Returns whether some
-     * bytes were not written.
+     * Discards all sectors, layouts and epochs of the inode after its lease was lost. Returns
+     * whether any of the discarded bytes were dirty.
      */
     boolean abandon(InodeId inode);
 
     /**
-     * Copies the dirty sectors, and all sectors in memory that reach behind the offset {@code
-     * from}. Returns them by offset. Never waits.
+     * Copies the dirty sectors, and all sectors in memory that extend beyond the offset {@code
+     * from}. Returns them by offset. Never blocks.
      *
-     * @param sectorsMax the copy ends after so many sectors
+     * @param sectorsMax the maximum number of sectors to copy
      */
     NavigableMap<Long, byte[]> copyUnsent(InodeId inode, long from, int sectorsMax);
 }

@@ -19,16 +19,18 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.SectorRun;
 
 /**
- * The sectors of one file in memory, dirty and clean, and their transfers. Guarded by {@link
- * #lock}, which is held for copies in memory and never for I/O.
+ * The page cache of one file: its dirty and clean sectors, and the fetches and write-backs that are
+ * in progress for them. The sectors are grouped into {@link PageBlock}s. A write-back shares the
+ * pages that it sends, and a new write to such a page copies it first, so that writers need not
+ * wait for I/O. Guarded by {@link #lock}, which is held for memory copies but never during I/O.
  */
 final class FilePages {
     private static final int SECTOR = RunSplitter.SECTOR;
     private static final ByteBuffer ZEROS = ByteBuffer.allocateDirect(SECTOR).asReadOnlyBuffer();
 
     /**
-     * Present sectors that a fetch may read again to avoid a second request. Each costs a
-     * microsecond, a request about fifty.
+     * How many cached sectors a fetch may read again in order to avoid a second request. Each
+     * sector costs a microsecond, and a request about fifty.
      */
     private static final int FETCH_GAP_SECTORS = 16;
 
@@ -41,7 +43,10 @@ final class FilePages {
 
     final Set<FlushOp> flushes = new LinkedHashSet<>(0);
 
-    /** One permit for each further sector in flight. */
+    /**
+     * Limits the file's write-backs in flight, with one permit for each further sector that may be
+     * sent.
+     */
     final Semaphore window = new Semaphore(RunSender.WINDOW_SECTORS);
 
     /** Write-backs that have begun. */
@@ -53,31 +58,40 @@ final class FilePages {
     final FlushSchedule schedule = new FlushSchedule();
     final StoredEnd storedEnd = new StoredEnd();
 
-    /** Operations that need these pages to their end. The pages must not be dropped meanwhile. */
+    /**
+     * The number of operations that need these pages until they finish. The pages must not be
+     * dropped while there are any.
+     */
     int pins;
 
-    /** The pages are dropped. A thread that finds this flag set looks the inode up again. */
+    /**
+     * Set when the pages have been dropped. A thread that finds it set looks the inode up again.
+     */
     volatile boolean gone;
 
     /**
-     * Completes when the dirty pages are dropped, so that no flush goes on waiting for their
-     * chunks.
+     * Completes when the dirty pages are dropped, so that flushes stop waiting for their chunks.
      */
     final CompletableFuture<Boolean> abandoned = new CompletableFuture<>();
 
-    /** The file itself no longer exists, so bytes that were not stored are no loss. */
+    /**
+     * Set when the file itself no longer exists, so that dropping its dirty bytes loses no data.
+     */
     volatile boolean deleted;
 
-    /** Null while something may be unflushed. */
+    /** The state in which everything was flushed, or null while there may be unflushed data. */
     @Nullable Settled settled;
 
     /** The generation of the lease and the version of the inode under which all was flushed. */
     record Settled(long generation, long version) {}
 
-    /** The lease is returned. The pages are valid again only if the next lease confirms them. */
+    /**
+     * Set when the lease has been returned. The pages are valid again only if the next lease
+     * revalidates them.
+     */
     volatile boolean parked;
 
-    /** Change in allocated sectors that was not passed on yet. */
+    /** The change in allocated sectors that has not been reported yet. */
     long allocatedDelta;
 
     private final PagePool pool;
@@ -139,9 +153,9 @@ final class FilePages {
     }
 
     /**
-     * End of a fetch that begins at the missing sector index {@code at}. The fetch may read a few
-     * present sectors again to stay in one piece, but no sectors whose content at the nodes is in
-     * doubt.
+     * Returns the end of a fetch that begins at the missing sector index {@code at}. To remain one
+     * request, the fetch may read a few cached sectors again, but none whose content at the nodes
+     * is in doubt.
      */
     long fetchEnd(long at, long end) {
         long stop = firstPresent(at, end);
@@ -213,11 +227,11 @@ final class FilePages {
     }
 
     /**
-     * Writes within one sector: the whole sector, or a part of one that is in memory or known to be
-     * zero.
+     * Writes within one sector: either the whole sector, or a part of one that is in memory or
+     * known to be zero.
      *
-     * @param spare provides a frame if one is needed
-     * @return number of new dirty frames: 0 or 1
+     * @param spare provides a page if one is needed
+     * @return the number of newly dirty pages, 0 or 1
      */
     int write(long sectorIndex, int within, ByteBuffer source, int length, PageList spare) {
         PageBlock block = block(sectorIndex);
@@ -255,8 +269,8 @@ final class FilePages {
     }
 
     /**
-     * The present dirty sectors from the block of this sector index on: for each block number one
-     * bit a sector. Takes the lock.
+     * Returns the sectors that are currently dirty, starting at the block of this sector index, as
+     * a map from block number to a mask with one bit per sector. Takes the lock.
      */
     NavigableMap<Long, Long> dirtyFrom(long sectorIndex) {
         var sectors = new TreeMap<Long, Long>();
@@ -287,7 +301,10 @@ final class FilePages {
         return false;
     }
 
-    /** Drops clean sectors. Returns whether the pages are empty now and can be dropped. */
+    /**
+     * Drops all sectors if the file is clean and idle. Returns whether it did, in which case this
+     * object can be discarded.
+     */
     boolean dropIfIdle(PageList freed) {
         boolean idle =
                 pins == 0
@@ -311,7 +328,7 @@ final class FilePages {
         }
     }
 
-    /** Takes the lock. */
+    /** See {@link FileData#unreportedSectors}. Takes the lock. */
     long unreportedSectors() {
         try (var _ = lock.hold()) {
             long sectors = allocatedDelta;
@@ -346,10 +363,11 @@ final class FilePages {
     }
 
     /**
-     * Takes dirty runs for sending, in order, and marks them.
+     * Collects dirty runs for write-back in ascending order, and marks them as in flight.
      *
-     * @param onlyFull takes only completely dirty blocks: others may be written again soon
-     * @param sectorsMax stops after about this many
+     * @param onlyFull whether to take only completely dirty blocks, because others may be written
+     *     again soon
+     * @param sectorsMax stops after about this many sectors
      */
     List<FlushOp> collect(RunSplitter splitter, boolean onlyFull, int sectorsMax) {
         var ops = new ArrayList<FlushOp>();
@@ -410,10 +428,10 @@ final class FilePages {
     }
 
     /**
-     * Enters the result of a flush.
+     * Applies the result of a write-back to the pages.
      *
-     * @param freed gets the frames that are free now
-     * @return number of dirty frames that are clean or free now
+     * @param freed receives the pages that are now free
+     * @return the number of dirty pages that are now clean or free
      */
     int finish(FlushOp op, boolean stored, PageList freed) {
         int cleaned = 0;
@@ -446,9 +464,10 @@ final class FilePages {
     }
 
     /**
-     * Drops sectors, also dirty ones. Sectors in flight keep their frames until {@link #finish}.
+     * Drops sectors, including dirty ones. Sectors in flight keep their pages until {@link
+     * #finish}.
      *
-     * @return number of dropped dirty frames
+     * @return the number of dirty pages dropped
      */
     int drop(long from, long end, PageList freed) {
         outdateFetches(from, end);
@@ -492,7 +511,7 @@ final class FilePages {
         }
     }
 
-    /** Drops the clean sectors, and returns their frames. Takes the lock. */
+    /** Drops the clean sectors, and returns their pages. Takes the lock. */
     PageList dropClean() {
         var freed = new PageList(0);
         try (var _ = lock.hold()) {

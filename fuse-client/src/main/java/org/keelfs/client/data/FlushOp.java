@@ -5,18 +5,21 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.client.data.RunSplitter.ChunkRun;
 
 /**
- * A dirty run in flight. Its frames do not change before it ends, so that it can be encrypted again
- * for another epoch.
+ * The write-back of one run of dirty sectors, while it is in flight. Its pages do not change until
+ * it finishes, so that it can be encrypted again for another epoch.
  */
 final class FlushOp {
     final FilePages file;
     final ChunkRun where;
     final long from;
 
-    /** One for each sector. The operation owns a frame when the page has a newer one. */
+    /**
+     * One page for each sector. The operation becomes the owner of a page when the sector gets a
+     * newer one.
+     */
     final int[] frames;
 
-    /** Completes when the pages know the result. */
+    /** Completes when the result has been applied to the file's pages. */
     final CompletableFuture<@Nullable Void> done = new CompletableFuture<>();
 
     /** {@link System#nanoTime} when the run was taken for sending. */
@@ -25,10 +28,13 @@ final class FlushOp {
     /** Set once by the sender. */
     long deadlineNs;
 
-    /** Its part of {@link FilePages#window}. Set once by the sender. */
+    /** Its share of {@link FilePages#window}. Set once by the sender. */
     int permits;
 
-    /** It leaves in one frame with other runs, so all of them must fit into the window. */
+    /**
+     * Whether the run is sent in one network frame with other runs, in which case all of them must
+     * fit into the window.
+     */
     boolean isHeldBack;
 
     FlushOp(FilePages file, ChunkRun where, long from, int[] frames) {

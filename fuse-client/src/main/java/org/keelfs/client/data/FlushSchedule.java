@@ -6,7 +6,10 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FsException;
 
-/** When the dirty sectors of one file are to be flushed. Guarded by the lock of its pages. */
+/**
+ * The state from which {@link Flusher} decides when to write back the dirty sectors of one file.
+ * Guarded by the lock of the file's pages.
+ */
 final class FlushSchedule {
     /** Since when the file has dirty sectors. Undefined while it has none. */
     long dirtySinceNs;
@@ -23,7 +26,10 @@ final class FlushSchedule {
     /** When a run was last stored. Read without the lock. */
     final AtomicLong storedNs = new AtomicLong(System.nanoTime());
 
-    /** Runs in flight that keep the nodes of the last full run busy. Set without the lock. */
+    /**
+     * How many runs must be in flight to keep busy the nodes to which the last full run was sent.
+     * Set without the lock.
+     */
     volatile int windowRuns;
 
     /** A flush in the background is under way. */

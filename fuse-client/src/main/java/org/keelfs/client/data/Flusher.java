@@ -24,33 +24,42 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Decides when dirty runs are sent: on demand, by age, when the buffer fills, and early for
- * sequential writes, so that nodes and network work while the application writes. {@link RunSender}
- * sends them. Thread-safe.
+ * Decides when dirty runs are written back: on demand, when they reach a certain age, and when the
+ * buffer fills up. Sequential writes are also flushed early, so that the nodes and the network work
+ * while the application is still writing. {@link RunSender} does the sending. A failed write-back
+ * leaves the sectors dirty, and is retried in the background. Thread-safe.
  */
 final class Flusher {
     private static final Logger LOG = LoggerFactory.getLogger(Flusher.class);
 
-    /** Completely dirty blocks that start an early flush: 1 MiB, which is worth a round trip. */
+    /**
+     * This many completely dirty blocks start an early flush. They make 1 MiB, which is worth a
+     * round trip.
+     */
     static final int EARLY_BLOCKS = 4;
 
-    /** Early flushes that encrypt at a time. */
+    /** The maximum number of early flushes that encrypt concurrently. */
     private static final int EARLY_TASKS_MAX =
             Math.clamp(Runtime.getRuntime().availableProcessors() / 2, 3, 8);
 
     /** Sectors of one early flush. */
     private static final int EARLY_SECTORS_MAX = 4 * RunSplitter.RUN_SECTORS_MAX;
 
-    /** Inodes of one background flush. One call gets their layouts. */
+    /**
+     * The maximum number of files in one background flush, whose layouts are fetched in one call.
+     */
     private static final int FILES_MAX = 512;
 
     /**
-     * Files that the background sends at a time. Each takes 8 kB of heap meanwhile, and more of
-     * them would only wait for the nodes.
+     * The maximum number of files in background write-back at once. Each takes 8 kB of heap while
+     * it is being sent, and more of them would only wait for the nodes.
      */
     static final int SENDING_FILES_MAX = 2 * FILES_MAX;
 
-    /** Files that take longer no longer count as being sent: their nodes may be silent. */
+    /**
+     * After this time a file no longer counts against {@link #SENDING_FILES_MAX}, because its nodes
+     * may be unreachable.
+     */
     private static final long SENDING_MS = 1_000;
 
     /**
@@ -73,7 +82,7 @@ final class Flusher {
     private final Set<InodeId> flushed = ConcurrentHashMap.newKeySet();
 
     /**
-     * @param dirtyFiles the files with dirty sectors, at any time
+     * @param dirtyFiles a live view of the files with dirty sectors
      * @param placeable see {@link BufferedFileData}
      */
     Flusher(
@@ -89,7 +98,7 @@ final class Flusher {
         this.ageNs = ageMs * 1_000_000;
     }
 
-    /** A file has completely dirty blocks. Never blocks. */
+    /** Starts an early flush of a file that has completely dirty blocks. Never blocks. */
     void onFullBlocks(FilePages file) {
         if (file.schedule.queuedEarly.compareAndSet(false, true)) {
             parts.workers().execute(() -> runEarly(file));
@@ -134,7 +143,7 @@ final class Flusher {
         return ops;
     }
 
-    /** More than half of the buffer is dirty: flushes the oldest files. Never blocks. */
+    /** Starts flushing dirty files of any age, because writers need buffer space. Never blocks. */
     void onPressure() {
         if (sweeping.compareAndSet(false, true)) {
             parts.workers().execute(() -> sweep(0));
@@ -170,9 +179,10 @@ final class Flusher {
     }
 
     /**
-     * Flushes those files together that have less than a block.
+     * Flushes, in one batch, those of the files that have no completely dirty block.
      *
-     * @return completes, never with a failure, when their bytes are at the nodes or refused
+     * @return a future that completes, never exceptionally, when their bytes have been stored or
+     *     refused
      */
     CompletableFuture<?> flushTogether(List<FilePages> leaving) {
         var due = new ArrayList<FilePages>();
@@ -185,7 +195,8 @@ final class Flusher {
         }
         var done = flushInBackground(due);
         if (due.size() > 1) {
-            // Another mount goes through the files of this one. The rest is stored while it does.
+            // Another mount is going through this mount's files, so write back the rest while it
+            // does.
             Waits.forget(done.thenRun(this::onPressure));
         }
         return done;
@@ -197,7 +208,10 @@ final class Flusher {
         }
     }
 
-    /** A failed flush is tried again after a pause: a writer may wait for the room. */
+    /**
+     * Claims a file for a background flush if one is due. A failed flush is retried after a pause,
+     * because a writer may be waiting for buffer space.
+     */
     private static boolean takeIfDue(FilePages file, long olderThanNs, long nowNs) {
         try (var _ = file.lock.hold()) {
             boolean due =
@@ -211,7 +225,7 @@ final class Flusher {
         }
     }
 
-    /** Waits while too many files are being sent. */
+    /** Starts a background flush, after waiting while too many files are being sent. */
     private void startInBackground(List<FilePages> due) {
         sending.acquireUninterruptibly(due.size());
         Waits.forget(
@@ -238,8 +252,8 @@ final class Flusher {
             StoredEnd.Mark mark) {}
 
     /**
-     * One call gets the layouts of all files. Then each file is on its own: the nodes of another
-     * one may be silent.
+     * Fetches the layouts of all files in one call, and then flushes each file independently, so
+     * that the unreachable nodes of one file do not delay the others.
      */
     private CompletableFuture<Void> flushInBackground(List<FilePages> due) {
         var ops = new ArrayList<FlushOp>();
@@ -266,7 +280,7 @@ final class Flusher {
         settled(part.file, part.mark, part.again ? flushAll(part.file, deadline()) : failure);
     }
 
-    /** The background flush of a file has ended. */
+    /** Records the end of a file's background flush. */
     private void settled(FilePages file, StoredEnd.Mark mark, @Nullable FsException failure) {
         note(file, mark, failure);
         try (var _ = file.lock.hold()) {
@@ -277,14 +291,17 @@ final class Flusher {
         }
     }
 
-    /** Files that the background has flushed since the last call. */
+    /** Returns the files that were flushed in the background since the last call. */
     List<InodeId> takeFlushed() {
         List<InodeId> taken = List.copyOf(flushed);
         taken.forEach(flushed::remove);
         return taken;
     }
 
-    /** Flushes one file, for fsync and others. The caller throws the failure. */
+    /**
+     * Flushes one file, for fsync and similar calls. Returns the failure for the caller to throw,
+     * or null on success.
+     */
     @Nullable FsException flush(FilePages file, long deadlineNs) {
         StoredEnd.Mark mark = mark(file);
         if (file.isDirty()) {
@@ -301,9 +318,9 @@ final class Flusher {
     }
 
     /**
-     * Sends all dirty sectors, and waits for them and for those already in flight. The second round
-     * sends sectors that were written again while their older bytes were in flight. It also repeats
-     * what failed before this flush began.
+     * Sends all dirty sectors, and waits for them and for those already in flight. A second round
+     * sends the sectors that were written again while their older bytes were in flight. It also
+     * retries what failed before this flush began.
      */
     private @Nullable FsException flushAll(FilePages file, long deadlineNs) {
         var ops = new ArrayList<FlushOp>();
@@ -312,9 +329,10 @@ final class Flusher {
         FsException failure = sendAndAwait(ops, ops, deadlineNs);
         waits.removeAll(ops);
         FsException earlier = sender.await(waits, deadlineNs);
-        // A chunk without a majority is tried until the deadline. An earlier failure comes from an
-        // opening that began before this flush and that this flush joined. In that case nothing was
-        // sent. A write in doubt is not sent again (R6).
+        // A chunk without a majority is retried until the deadline. So a failure before the
+        // deadline comes from an attempt to open the chunk that began before this flush, and that
+        // this flush joined. In that case nothing was sent. A write in doubt is not sent again
+        // (R6).
         boolean joined =
                 failure != null
                         && failure.errno() == Errno.EIO
@@ -335,8 +353,8 @@ final class Flusher {
     }
 
     /**
-     * Another program was killed while it sent sectors for which this thread waits. They are dirty
-     * again.
+     * Returns whether the failure arose because another application was killed while it was sending
+     * sectors for which this thread waits. Those sectors are dirty again.
      */
     private static boolean isOfAKilledSender(@Nullable FsException failure) {
         return failure != null
@@ -366,7 +384,7 @@ final class Flusher {
         }
     }
 
-    /** Remembers the result of a flush of all dirty sectors. */
+    /** Records the result of a flush of all dirty sectors. */
     private void note(FilePages file, StoredEnd.Mark mark, @Nullable FsException failure) {
         if (failure == null) {
             try (var _ = file.lock.hold()) {
@@ -376,11 +394,12 @@ final class Flusher {
         note(file, failure);
     }
 
-    /** Remembers the result. */
+    /** Records the result of a write-back, and schedules a retry if it failed. */
     private void note(FilePages file, @Nullable FsException failure) {
         boolean isNew;
         try (var _ = file.lock.hold()) {
-            // The failure concerns bytes that another attempt has stored since.
+            // If nothing is dirty, the failure concerns bytes that another attempt has stored
+            // since.
             boolean over = file.dirtyBlocks.isEmpty() && file.flushes.isEmpty();
             isNew = failure != null && file.schedule.failure == null && isLasting(failure) && !over;
             if (failure == null || over) {
@@ -398,7 +417,10 @@ final class Flusher {
         }
     }
 
-    /** If a file still waits because the nodes are full, their answer. Otherwise null. */
+    /**
+     * Returns the nodes' ENOSPC error if some file is still dirty because they are full, and null
+     * otherwise.
+     */
     @Nullable FsException noSpace() {
         for (FilePages file : dirtyFiles) {
             FsException failure = file.schedule.failure;
@@ -421,7 +443,10 @@ final class Flusher {
         return System.nanoTime() + parts.timeoutNs();
     }
 
-    /** Waits until no sectors of these files are in flight. The pages have the failures. */
+    /**
+     * Waits until these write-backs have finished. Their failures are recorded in the pages, not
+     * thrown.
+     */
     static void awaitIdle(DataParts parts, Collection<FlushOp> ops, long deadlineNs) {
         for (FlushOp op : ops) {
             parts.waits().awaitEnd(op.done, deadlineNs, "write-back of " + op.file.inode);

@@ -7,18 +7,18 @@ import java.util.Arrays;
  * lock, except {@link #referenced}.
  *
  * <pre>
- * present   the sector is in memory: a frame, or HOLE for zeros
- * dirty     the sector is newer here than at the nodes; it is present and has a frame
+ * present   the sector is in memory: a page, or HOLE for zeros
+ * dirty     the sector is newer here than at the nodes; it is present and has a page
  * unplaced  dirty, and perhaps without space at the nodes yet
  * flushing  a write of this sector is in flight
- * shared    this write uses the present frame: a change of the sector needs a new frame
+ * shared    this write uses the current page, so changing the sector needs a new page
  * </pre>
  */
 final class PageBlock {
     static final int SECTORS = 64;
     static final int SHIFT = 6;
 
-    /** Stands for a frame of zeros. */
+    /** The page number that stands for a sector of zeros. */
     static final int HOLE = -1;
 
     private static final int FRAMES_AT_FIRST = 4;
@@ -65,12 +65,15 @@ final class PageBlock {
         present |= 1L << index;
     }
 
-    /** The file never uses this block again. */
+    /** Marks the block as dropped. The file never uses it again. */
     void drop() {
         frames = DROPPED;
     }
 
-    /** Needs no lock: {@link CleanCache} asks again when it missed the change. */
+    /**
+     * Returns whether the block was dropped. This needs no lock, because {@link CleanCache} checks
+     * again later if it misses the change.
+     */
     boolean isDropped() {
         return frames.length == 0;
     }
@@ -84,7 +87,7 @@ final class PageBlock {
         return dirty & ~flushing;
     }
 
-    /** Forgets the sectors of the mask. The caller has taken their frames. */
+    /** Forgets the sectors in the mask. The caller has already taken their pages. */
     void forget(long mask) {
         present &= ~mask;
         dirty &= ~mask;

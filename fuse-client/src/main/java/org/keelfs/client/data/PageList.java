@@ -2,7 +2,10 @@ package org.keelfs.client.data;
 
 import java.util.Arrays;
 
-/** Frames that a thread has taken or will return. Confined to one thread. */
+/**
+ * A list of the pages that a thread has taken from the pool or will return to it. Confined to one
+ * thread.
+ */
 final class PageList {
     int[] frames;
     int count;

@@ -7,20 +7,21 @@ import org.keelfs.base.Invariant;
 import org.keelfs.buffer.BufferPool;
 
 /**
- * Off-heap frames of one sector each, identified by number. Memory is allocated when it is first
- * needed, and goes back to the system above a {@link #limit}. Thread-safe.
+ * The memory of the data cache: a pool of off-heap pages (frames) that hold one sector each and are
+ * identified by number. Memory is allocated when it is first needed, and is returned to the
+ * operating system when the pool exceeds its {@link #limit}. Thread-safe.
  */
 final class PagePool {
     private static final int SECTOR = RunSplitter.SECTOR;
 
-    /** Frames of one allocation: 1 MiB. */
+    /** The number of pages in one allocation of 1 MiB. */
     private static final int SLAB_FRAMES = 256;
 
     private static final int SLAB_SHIFT = 8;
 
     private final int framesMax;
 
-    /** Each entry is set once, before any of its frames is handed out. */
+    /** Each entry is set once, before any of its pages is handed out. */
     private final ByteBuffer[] slabs;
 
     @GuardedBy("this")
@@ -32,15 +33,21 @@ final class PagePool {
     @GuardedBy("this")
     private int freeCount;
 
-    /** The first entries of {@link #free} have no memory, until they are used again. */
+    /**
+     * How many pages at the start of {@link #free} have had their memory released. They get it back
+     * when they are used again.
+     */
     @GuardedBy("this")
     private int releasedCount;
 
-    /** Frames that may be handed out at a time. */
+    /** The maximum number of pages in use at a time. */
     @GuardedBy("this")
     private int limit;
 
-    /** The frames in {@link #free}. A frame in it twice would soon belong to two files. */
+    /**
+     * The set of pages in {@link #free}, to detect a double free, after which a page would soon
+     * belong to two files.
+     */
     @GuardedBy("this")
     private final BitSet isFree = new BitSet();
 
@@ -56,21 +63,21 @@ final class PagePool {
         return framesMax;
     }
 
-    /** Number of frames that are handed out. */
+    /** Returns the number of pages in use. */
     synchronized int usedCount() {
         return (slabCount << SLAB_SHIFT) - freeCount;
     }
 
-    /** Number of frames that take memory, handed out or not. */
+    /** Returns the number of pages that occupy memory, whether in use or not. */
     synchronized int residentCount() {
         return (slabCount << SLAB_SHIFT) - releasedCount;
     }
 
     /**
-     * Hands out no more than this many frames from now on, and releases the memory of free frames
-     * above them.
+     * Limits the number of pages in use from now on, and releases the memory of free pages above
+     * that limit.
      *
-     * @param frames {@link #framesMax} at most
+     * @param frames at most {@link #framesMax}
      */
     void limit(int frames) {
         synchronized (this) {
@@ -82,7 +89,7 @@ final class PagePool {
         }
     }
 
-    /** One frame at a time, because event loops need the lock too. */
+    /** Releases the memory of only one page per call, because event loops also need the lock. */
     private synchronized boolean releaseOne() {
         boolean released =
                 residentCount() > limit
@@ -93,7 +100,10 @@ final class PagePool {
         return released;
     }
 
-    /** Fills {@code into[0, count)}. Returns false and takes nothing when fewer frames are free. */
+    /**
+     * Allocates pages into {@code into[0, count)}. Returns false and allocates nothing if too few
+     * are free.
+     */
     synchronized boolean take(int[] into, int count) {
         if (usedCount() + count > limit) {
             return false;
@@ -103,7 +113,7 @@ final class PagePool {
         }
         freeCount -= count;
         releasedCount = Math.min(releasedCount, freeCount);
-        // Frames that were returned last go first: they are still in the processor's caches.
+        // Reuse the most recently freed pages first, because they are still in the CPU caches.
         for (int i = 0; i < count; i++) {
             into[i] = free[freeCount + count - 1 - i];
             isFree.clear(into[i]);
@@ -133,12 +143,12 @@ final class PagePool {
         }
     }
 
-    /** The buffer that holds a frame. Use only absolute access. */
+    /** Returns the buffer that holds a page. Use only absolute access on it. */
     ByteBuffer slab(int frame) {
         return slabs[frame >> SLAB_SHIFT];
     }
 
-    /** Offset of the frame in {@link #slab}. */
+    /** Returns the offset of a page in its {@link #slab}. */
     static int at(int frame) {
         return (frame & (SLAB_FRAMES - 1)) * SECTOR;
     }

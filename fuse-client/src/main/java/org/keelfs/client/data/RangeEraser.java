@@ -16,8 +16,8 @@ import org.keelfs.client.quorum.StaleChunkException;
 import org.keelfs.model.Timestamp;
 
 /**
- * Truncates, punches and trims: writes zeros into partial sectors, and makes holes of whole sectors
- * at the nodes. Thread-safe.
+ * Implements truncation, hole punching and trimming. It writes zeros into partially covered
+ * sectors, and turns whole sectors into holes at the nodes. Thread-safe.
  */
 final class RangeEraser {
     private static final int SECTOR = RunSplitter.SECTOR;
@@ -54,7 +54,8 @@ final class RangeEraser {
         try {
             drop(file, keptEnd, Long.MAX_VALUE, deadlineNs);
         } finally {
-            // Also after a failure: the nodes would still take writes to these chunks.
+            // Forget the chunks even after a failure, because the nodes would still accept writes
+            // to them.
             long firstDropped = Math.ceilDiv(keptEnd, splitter.chunkSectors());
             io.forgetChunks(file.inode, firstDropped, Long.MAX_VALUE);
             resetStream(file);
@@ -94,8 +95,8 @@ final class RangeEraser {
     }
 
     /**
-     * The file has other chunks in this range now. Layouts are forgotten first. A fetch that began
-     * before is outdated by the second step.
+     * See {@link FileData#replaced}. The layouts are forgotten first, so that dropping the sectors
+     * afterwards invalidates any fetch that began earlier.
      */
     void replaced(FilePages file, long firstChunk, long endChunk, long deadlineNs) {
         io.forgetChunks(file.inode, firstChunk, endChunk);

@@ -1,13 +1,15 @@
 package org.keelfs.client.data;
 
 /**
- * Decides how far to read ahead for a sequential reader. Pure arithmetic over sector indexes. The
- * kernel sends several requests of one stream at once, and they may arrive out of order.
+ * Decides how far to read ahead for a sequential reader. The window starts at one run, and doubles
+ * up to a limit each time the reader has consumed it. The kernel sends several requests of one
+ * stream at once, so they may arrive out of order. This class is pure arithmetic over sector
+ * indexes.
  */
 final class ReadAhead {
     /**
-     * A long request this near to the stream's end belongs to the stream: the kernel reads ahead
-     * too.
+     * A long request within this distance of the stream's end still belongs to the stream, because
+     * the kernel also reads ahead.
      */
     private static final int SLACK_SECTORS = 1024;
 
@@ -19,17 +21,17 @@ final class ReadAhead {
     private final int usualSectors;
     private final int sectorsMax;
 
-    /** Guarded by the file's lock. */
+    /** The read-ahead state of one file. Guarded by the file's lock. */
     static final class Stream {
         /** Where a sequential reader would continue. */
         private long next;
 
-        /** Everything in front of this sector index was requested. */
+        /** Everything before this sector index has been requested. */
         private long issuedEnd;
 
         private int window;
 
-        /** Runs in flight that keep the nodes busy. Set without the lock. */
+        /** How many runs must be in flight to keep the nodes busy. Set without the lock. */
         volatile int nodeRuns;
 
         /**
@@ -38,10 +40,13 @@ final class ReadAhead {
          */
         private long grownAt;
 
-        /** Behind this sector index the nodes had nothing: the end of the file, or a hole. */
+        /**
+         * The sector index from which the nodes had no data, because of the end of the file or a
+         * hole.
+         */
         private long emptyFrom = Long.MAX_VALUE;
 
-        /** According to the nodes nothing is written from this sector index on. */
+        /** Records that, according to the nodes, nothing is written from this sector index on. */
         void onEmpty(long from) {
             emptyFrom = Math.min(emptyFrom, from);
         }
@@ -64,16 +69,16 @@ final class ReadAhead {
     }
 
     /**
-     * @param usualBytes the window grows up to this size, and further only if the nodes need more
-     *     to be busy
-     * @param bytesMax the limit in any case
+     * @param usualBytes the window grows up to this size, and further only if that is needed to
+     *     keep the nodes busy
+     * @param bytesMax the hard limit of the window
      */
     ReadAhead(long usualBytes, long bytesMax) {
         this.sectorsMax = (int) (bytesMax >> RunSplitter.SECTOR_SHIFT);
         this.usualSectors = Math.min(sectorsMax, (int) (usualBytes >> RunSplitter.SECTOR_SHIFT));
     }
 
-    /** A reader requests {@code [from, end)}. */
+    /** Records a read of {@code [from, end)}, and returns the sectors to read ahead. */
     Window onRead(Stream stream, long from, long end) {
         boolean isLong = end - from >= LONG_REQUEST_SECTORS;
         boolean near = Math.abs(from - stream.next) <= (isLong ? SLACK_SECTORS : 1);
@@ -109,7 +114,8 @@ final class ReadAhead {
 
     private static Window advance(Stream stream) {
         long target = Math.min(stream.next + stream.window, stream.emptyFrom);
-        // Only whole runs: many small fetches would cost more than waiting for a full one.
+        // Fetch only whole runs, because many small fetches would cost more than waiting for a
+        // full one.
         target -= target % RunSplitter.RUN_SECTORS_MAX;
         if (target <= stream.issuedEnd) {
             return Window.NONE;

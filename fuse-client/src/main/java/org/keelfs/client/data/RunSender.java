@@ -27,35 +27,42 @@ import org.keelfs.model.Payload;
 import org.keelfs.model.Timestamp;
 
 /**
- * Sends dirty runs: gets all their layouts in one call, then encrypts and writes, as many at once
- * as the window allows. The thread that learns a result enters it in the pages. Thread-safe.
+ * Writes dirty runs to the storage nodes. It fetches all their layouts in one call, and then
+ * encrypts and sends as many at once as the file's window allows. The thread that receives a result
+ * applies it to the pages. Thread-safe.
  */
 final class RunSender {
     /**
-     * Sectors of one file in flight: a little more than the widest window to a node. Each file has
-     * a window of its own: when its nodes are silent, others go on. {@link DataParts#ciphertexts}
-     * limits all files together.
+     * The maximum number of sectors of one file in flight, which is a little more than the widest
+     * window to a node. Each file has its own window, so that other files proceed when its nodes
+     * are unreachable. {@link DataParts#ciphertexts} limits all files together.
      */
     static final int WINDOW_SECTORS = 26 * RunSplitter.RUN_SECTORS_MAX;
 
     /**
-     * Runs of one file in flight. A small run costs a node far more than its bytes, and the fsync
-     * of another file waits behind all of them.
+     * The maximum number of runs of one file in flight. A small run costs a node far more than its
+     * size suggests, and the fsync of another file queues behind all of them.
      */
     static final int WINDOW_RUNS = 1_024;
 
-    /** The same in the background, while programs wait for the flushes of other files. */
+    /**
+     * The maximum number of runs in flight for a file's background write-back while applications
+     * wait for the flushes of other files.
+     */
     static final int YIELDING_RUNS = 32;
 
-    /** A program that has flushed a file will probably flush the next one within this time. */
+    /** An application that has flushed a file will probably flush the next one within this time. */
     private static final long YIELD_NS = 500_000_000;
 
-    /** An older run yields no more: its bytes have to become durable too. */
+    /**
+     * A run older than this no longer yields to other files, because its bytes also have to become
+     * durable.
+     */
     private static final long YIELDING_AGE_MAX_NS = 2_000_000_000L;
 
     /**
-     * So few sectors are sent in one frame. With more, the nodes should work while the rest is
-     * encrypted.
+     * Runs with at most this many sectors in total are sent in one network frame. With more, it is
+     * better to let the nodes work while the rest is being encrypted.
      */
     private static final int TOGETHER_SECTORS_MAX = 64;
 
@@ -76,7 +83,10 @@ final class RunSender {
         this.statistics = statistics;
     }
 
-    /** Returns when all runs are in flight or have failed. Their operations have the failures. */
+    /**
+     * Sends runs, and returns when all of them are in flight or have failed. Failures are reported
+     * through their operations.
+     */
     void send(List<FlushOp> ops, long deadlineNs) {
         var chunks = open(ops);
         boolean few =
@@ -90,7 +100,10 @@ final class RunSender {
         }
     }
 
-    /** The same with the chunks that {@link #open} gave. */
+    /**
+     * Sends runs to the chunks that {@link #open} returned, and returns when all of them are in
+     * flight or have failed.
+     */
     void send(
             List<FlushOp> ops,
             Map<ChunkOf, CompletableFuture<LookupResult>> chunks,
@@ -150,7 +163,7 @@ final class RunSender {
         return ChunkLookup.create(chunk.inode, chunk.index, parts.keys().newWrapped());
     }
 
-    /** A program begins to wait for the bytes of this file. */
+    /** Records that an application is starting to wait for a flush of this file. */
     void onFlush(FilePages file) {
         latestFlush = new LatestFlush(file.inode, System.nanoTime());
     }
@@ -181,7 +194,7 @@ final class RunSender {
         }
     }
 
-    /** Encrypts and sends. Holds its part of the window to the end. */
+    /** Encrypts and sends a run, which holds its share of the window until it finishes. */
     private void write(FlushOp op, LookupResult opened) {
         try {
             if (op.file.gone) {
@@ -283,7 +296,7 @@ final class RunSender {
         end(op, failure, allocatedDelta);
     }
 
-    /** Enters the result. */
+    /** Applies the result of a write-back to the pages, and completes the operation. */
     private void end(FlushOp op, @Nullable FsException failure, int allocatedDelta) {
         var freed = new PageList(0);
         int cleaned;
@@ -305,7 +318,10 @@ final class RunSender {
         }
     }
 
-    /** The write's deadline may pass before the opening's. The error then says why it waited. */
+    /**
+     * Waits for the chunk to be opened. The write's deadline may pass before that of the opening,
+     * in which case the error says what it was waiting for.
+     */
     private LookupResult awaitLayout(FlushOp op, CompletableFuture<LookupResult> opened) {
         try {
             if (!opened.isDone()) {

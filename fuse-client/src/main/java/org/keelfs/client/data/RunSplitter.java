@@ -5,14 +5,18 @@ import java.util.List;
 import org.keelfs.model.SectorRun;
 
 /**
- * Arithmetic of ranges. A file is a line of sectors, cut into chunks. A <i>sector index</i> is the
- * number of a sector in its file. Immutable.
+ * Converts between byte offsets, sectors and chunks, and splits ranges into runs of consecutive
+ * sectors within one chunk. A file is a sequence of sectors, divided into chunks. A <i>sector
+ * index</i> is the number of a sector within its file. Immutable.
  */
 final class RunSplitter {
     static final int SECTOR = SectorRun.SECTOR_BYTES;
     static final int SECTOR_SHIFT = 12;
 
-    /** Sectors of one WRITE or READ with bytes: 1 MiB, the most a frame carries. */
+    /**
+     * The maximum number of sectors in one WRITE or READ that carries data: 1 MiB, the most that
+     * fits into a network frame.
+     */
     static final int RUN_SECTORS_MAX = 256;
 
     private final int chunkSectors;
@@ -33,7 +37,7 @@ final class RunSplitter {
         return offset >>> SECTOR_SHIFT;
     }
 
-    /** The sector index behind the sector of the last byte in front of {@code end}. */
+    /** Returns the exclusive end, as a sector index, of a byte range that ends at {@code end}. */
     static long sectorEnd(long end) {
         return (end + SECTOR - 1) >>> SECTOR_SHIFT;
     }

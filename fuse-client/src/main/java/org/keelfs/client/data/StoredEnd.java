@@ -1,11 +1,15 @@
 package org.keelfs.client.data;
 
 /**
- * How far the writes of one file are stored. A program that appends without a pause always has a
- * dirty last sector, so the dirty sectors alone do not tell this. Guarded by the lock of the pages.
+ * Tracks the offset up to which the writes of one file have been stored. The dirty sectors alone do
+ * not reveal this, because an application that appends continuously always has a dirty last sector.
+ * Guarded by the lock of the file's pages.
  */
 final class StoredEnd {
-    /** The writes before a flush: their highest end in bytes, and the truncations before them. */
+    /**
+     * The state at the start of a flush: the highest end offset of the writes so far, in bytes, and
+     * the number of truncations so far.
+     */
     record Mark(long end, int truncateBarrier) {}
 
     private long written;
@@ -27,12 +31,12 @@ final class StoredEnd {
         truncateBarrier++;
     }
 
-    /** A flush of all dirty sectors begins. */
+    /** Returns the mark for a flush of all dirty sectors that is about to begin. */
     Mark mark() {
         return new Mark(written, truncateBarrier);
     }
 
-    /** That flush has succeeded. */
+    /** Records that the flush with this mark has succeeded. */
     void onStored(Mark mark) {
         if (mark.truncateBarrier == truncateBarrier) {
             stored = Math.max(stored, mark.end);

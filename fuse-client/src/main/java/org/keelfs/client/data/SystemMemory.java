@@ -12,7 +12,10 @@ import java.nio.file.Path;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Memory of this process, as the operating system sees it. Stateless. */
+/**
+ * Measures the resident memory of this process, and returns memory to the operating system.
+ * Stateless.
+ */
 final class SystemMemory {
     private static final Logger LOG = LoggerFactory.getLogger(SystemMemory.class);
 
@@ -42,7 +45,10 @@ final class SystemMemory {
         }
     }
 
-    /** Resident bytes (VmRSS of proc_pid_status(5)), or 0 on a system that does not tell them. */
+    /**
+     * Returns the resident bytes (VmRSS of proc_pid_status(5)), or 0 on a system that does not
+     * report them.
+     */
     static long residentBytes() {
         try {
             return Files.readAllLines(STATUS).stream()
@@ -55,11 +61,11 @@ final class SystemMemory {
     }
 
     /**
-     * Gives the memory of a range back to the system (madvise(2)). The range stays usable, but its
-     * content is lost. Does nothing unless the range consists of whole pages: the system would take
-     * its neighbours too.
+     * Returns the memory of a range to the system (madvise(2)). The range stays usable, but its
+     * content is lost. Does nothing unless the range consists of whole system pages, because the
+     * system would discard the neighbouring bytes too.
      *
-     * @return whether the system has taken the memory
+     * @return whether the memory was released
      */
     static boolean release(ByteBuffer direct, int offset, int bytes) {
         MemorySegment range = MemorySegment.ofBuffer(direct).asSlice(offset, bytes);

@@ -20,7 +20,10 @@ final class Waits {
         this.deadlines = deadlines;
     }
 
-    /** Returns the result. EINTR when interrupted, EIO at the deadline, otherwise the failure. */
+    /**
+     * Waits for a future and returns its result. Throws EINTR if interrupted, EIO at the deadline,
+     * and otherwise the future's own failure.
+     */
     <T extends @org.jspecify.annotations.Nullable Object> T await(
             Future<T> future, long deadlineNs, String what) {
         LockOrder.beforeWait(WaitRank.SERVER);
@@ -36,12 +39,15 @@ final class Waits {
         }
     }
 
-    /** The same, but returns when the future has failed. */
+    /**
+     * Waits for a future to complete, ignoring its result or failure. Throws EINTR if interrupted,
+     * and EIO at the deadline.
+     */
     void awaitEnd(CompletableFuture<?> future, long deadlineNs, String what) {
         var _ = await(future.handle((_, _) -> what), deadlineNs, what);
     }
 
-    /** The failure as an error of the file system. */
+    /** Converts a failure into a file system error. */
     static FsException failure(Throwable thrown, String what) {
         Throwable cause = Futures.cause(thrown);
         return cause instanceof FsException fs

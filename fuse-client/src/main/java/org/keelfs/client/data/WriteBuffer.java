@@ -10,22 +10,28 @@ import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 
-/** Puts written bytes into pages, within the limit of dirty bytes. Thread-safe. */
+/**
+ * The entry point of the write path: copies written bytes into a file's pages and marks them dirty.
+ * It first reads the rest of a partially written sector, if necessary. It also applies back
+ * pressure, by making writers wait when the buffer is full or when they are too far ahead of the
+ * nodes. Thread-safe.
+ */
 final class WriteBuffer {
     private static final int SECTOR = RunSplitter.SECTOR;
 
-    /** A partial write behind so many sectors in memory is taken for a sequential one. */
+    /** A partial write is assumed to be sequential if this many sectors before it are in memory. */
     private static final int ROW_SECTORS = 4;
 
     /** Sectors that a sequential partial write reads ahead: 256 KiB. */
     private static final int AHEAD_SECTORS = 64;
 
-    /** A writer that waits for room checks this often whether the nodes are full. */
+    /** A writer that waits for buffer space checks at this interval whether the nodes are full. */
     private static final long POLL_INTERVAL_NS = 250_000_000;
 
     /**
-     * Runs of 1 MiB that a streaming writer may be ahead of the nodes, unless their window is
-     * wider. close(2) does not wait for these bytes, but the first reader on another host does.
+     * How many runs of 1 MiB a streaming writer may be ahead of the nodes, unless their window is
+     * wider. The backlog is kept short because, although close(2) does not wait for these bytes,
+     * the first reader on another host does.
      */
     private static final int BACKLOG_RUNS_MIN = 12;
 
@@ -33,14 +39,14 @@ final class WriteBuffer {
     private static final int BACKLOG_SPARE_RUNS = 4;
 
     /**
-     * The backlog of a writer at random: 16 MiB, which drain in about a second on a small host.
-     * Each sector is a run of its own. The write-back begins at half of it.
+     * The backlog limit for random writes, where each sector is a separate run: 16 MiB, which drain
+     * in about a second on a small host. Write-back starts at half of this.
      */
     static final int SCATTERED_SECTORS_MAX = 4_096;
 
     /**
-     * After this time the nodes of a run are silent or far. Writers then get the whole buffer,
-     * within {@link DirtyLimit}.
+     * If a run takes longer than this, its nodes are unreachable or distant. Writers then get the
+     * whole buffer, subject to {@link DirtyLimit}.
      */
     private static final long BACKLOG_WAIT_NS = 1_000_000_000;
 
@@ -49,11 +55,11 @@ final class WriteBuffer {
         /** All bytes are in the buffer. */
         TAKEN,
         /**
-         * Nothing was taken: there is no room now, or the rest of a partial sector is not in
-         * memory.
+         * Nothing was written, because there is no buffer space now, or the rest of a partial
+         * sector is not in memory.
          */
         WOULD_WAIT,
-        /** Nothing was taken: the pages were dropped meanwhile. */
+        /** Nothing was written, because the file's pages were dropped in the meantime. */
         GONE
     }
 
@@ -63,7 +69,7 @@ final class WriteBuffer {
     private final DirtyLimit limit;
     private final Deadlines deadlines;
 
-    /** One permit for each further dirty frame. */
+    /** The free space in the write buffer, with one permit for each further dirty page. */
     private final Semaphore room;
 
     private final int roomMax;
@@ -78,7 +84,10 @@ final class WriteBuffer {
         this.roomMax = roomMax;
     }
 
-    /** At most {@link RunSplitter#RUN_SECTORS_MAX} sectors and one. */
+    /**
+     * Copies bytes into the buffer. They may span at most {@link RunSplitter#RUN_SECTORS_MAX}
+     * sectors plus one.
+     */
     Outcome put(
             FilePages file,
             long offset,
@@ -119,7 +128,8 @@ final class WriteBuffer {
                     return Outcome.WOULD_WAIT;
                 }
                 if (first && !ahead.isEmpty()) {
-                    // Only once: a later sector that cannot be read must not stop this write.
+                    // Read ahead only once, because a later sector that cannot be read must not
+                    // stop this write.
                     fetcher.ahead(file, ahead);
                 }
                 fetcher.fetch(file, missing, missing + 1, deadlineNs);
@@ -135,7 +145,7 @@ final class WriteBuffer {
     }
 
     /**
-     * Waits until the backlog of a writer is short. Returns false if it would have to wait, and may
+     * Waits until the writer's backlog is short. Returns false if it would have to wait but may
      * not.
      */
     private static boolean passBacklog(FilePages file, boolean mayWait) {
@@ -144,8 +154,8 @@ final class WriteBuffer {
                 oldest != null;
                 oldest = oldestOfBacklog(file)) {
             long nowNs = System.nanoTime();
-            // Small runs are taken in thousands, so their age does not show whether the nodes
-            // answer.
+            // Small runs are collected by the thousand, so their age alone does not show whether
+            // the nodes respond.
             long stillNs =
                     oldest.count() < PageBlock.SECTORS
                             ? Math.min(nowNs - oldest.sinceNs, nowNs - file.schedule.storedNs.get())
@@ -170,9 +180,9 @@ final class WriteBuffer {
     }
 
     /**
-     * The last quarter of the buffer is for files without a run in flight. So a file whose nodes
-     * are silent does not stop the others. Returns false if the writer would have to wait, and may
-     * not.
+     * Reserves the last quarter of the buffer for files without a run in flight, so that a file
+     * whose nodes are unreachable does not stall the others. Returns false if the writer would have
+     * to wait but may not.
      */
     private boolean passReserve(FilePages file, boolean mayWait, long deadlineNs) {
         while (room.availablePermits() < roomMax / 4) {
@@ -191,7 +201,10 @@ final class WriteBuffer {
         return true;
     }
 
-    /** Null if the backlog is short, or if nothing is in flight. */
+    /**
+     * Returns the oldest run in flight if the backlog is too long. Returns null if it is short, or
+     * if nothing is in flight.
+     */
     private static @Nullable FlushOp oldestOfBacklog(FilePages file) {
         try (var _ = file.lock.hold()) {
             int runsMax = Math.max(BACKLOG_RUNS_MIN, file.schedule.windowRuns + BACKLOG_SPARE_RUNS);
@@ -240,8 +253,9 @@ final class WriteBuffer {
     }
 
     /**
-     * When the nodes are full, waiting makes no room, even if another file fills the buffer. Silent
-     * nodes are different: they may come back before the deadline.
+     * Fails at once if the nodes are full, because waiting would free no buffer space, even if it
+     * is another file that fills the buffer. Unreachable nodes are different, because they may come
+     * back before the deadline.
      */
     private void failIfFull(FilePages file) {
         FsException failure = file.schedule.failure;
@@ -276,7 +290,10 @@ final class WriteBuffer {
         return -1;
     }
 
-    /** A program that overwrites a file in small pieces will need the next sectors too. */
+    /**
+     * Returns the sectors to read ahead for an application that overwrites a file sequentially in
+     * small pieces, and so will need the next sectors too.
+     */
     private static ReadAhead.Window ahead(FilePages file, long missing, long sizeBefore) {
         boolean inRow =
                 missing >= ROW_SECTORS
@@ -289,7 +306,9 @@ final class WriteBuffer {
         return sectorIndex << RunSplitter.SECTOR_SHIFT < sizeBefore && !file.isPresent(sectorIndex);
     }
 
-    /** Returns the number of permits that are in use now. */
+    /**
+     * Copies the bytes into the pages, and returns the number of permits that this has consumed.
+     */
     private int take(FilePages file, long offset, ByteBuffer source, PageList spare) {
         long end = offset + source.remaining();
         file.outdateFetches(RunSplitter.sectorOf(offset), RunSplitter.sectorEnd(end));

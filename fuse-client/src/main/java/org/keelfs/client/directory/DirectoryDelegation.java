@@ -15,27 +15,29 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Decides when this mount takes over an existing directory, to create and remove names there
- * itself. The mount then gets the WRITE lease and reads the names. Directories that it creates are
- * its own from the start.
+ * Decides when this mount takes over an existing directory, so that it can create and remove
+ * entries locally instead of asking the metadata server each time. To do so, the mount acquires the
+ * WRITE lease and reads the entries. Directories that the mount creates are its own from the start.
  *
- * <p>In a directory that has been quiet, the server decides the first few changes even if the mount
- * owns the directory (rule 1 of docs/design/suspension.md). A lock that is taken with mkdir(2) or
- * O_EXCL looks like any other new name, and it excludes other hosts only once the server has it.
+ * <p>In a directory that has been idle, the server decides the first few changes even if the mount
+ * owns the directory (rule 1 of docs/design/suspension.md). The reason is that a lock taken with
+ * mkdir(2) or O_EXCL looks like any other new entry, and it excludes other hosts only once the
+ * server has it.
  *
- * <p>Busy mounts take time slices with a directory. Where a time slice has few changes, the server
- * decides them in fewer messages. So the mount pauses after such time slices. Guarded by itself,
- * never while waiting.
+ * <p>Busy mounts that share a directory take turns in time slices. If a time slice contains only a
+ * few changes, the server could have handled them with fewer messages, so after such time slices
+ * the mount stops taking over the directory for a while. Guarded by itself; the lock is never held
+ * while waiting.
  */
 public final class DirectoryDelegation {
     private static final Logger LOG = LoggerFactory.getLogger(DirectoryDelegation.class);
 
-    /** Two changes within this time count as the beginning of many. */
+    /** Two changes within this time are treated as the start of a burst. */
     private static final long TOGETHER_NS = 2_000_000_000L;
 
     /**
-     * Changes that the server decides after a directory has been quiet for {@link #TOGETHER_NS}.
-     * That covers a lock, a temporary file, its rename and the unlock, twice.
+     * The number of changes that the server decides after a directory has been idle for {@link
+     * #TOGETHER_NS}. That covers two rounds of a lock, a temporary file, its rename and the unlock.
      */
     private static final int COMMITTED_CHANGES = 8;
 
@@ -45,21 +47,24 @@ public final class DirectoryDelegation {
      */
     private static final int REMOVALS_IN_ROW = 2;
 
-    /** A program in a loop makes its next change within this time, also on a busy host. */
+    /** An application in a loop makes its next change within this time, even on a busy host. */
     private static final long NEXT_CHANGE_NS = 3_000_000;
 
     /**
-     * A look at a directory this soon after a change is taken for the beginning of the next one.
+     * A lookup or attribute request this soon after a change is assumed to begin the next change.
      * The change itself may have waited for a time slice.
      */
     private static final long POLL_INTERVAL_NS = 50_000_000;
 
-    /** A time slice with fewer changes is short: it did not pay for the move of the lease. */
+    /**
+     * A time slice with fewer changes than this is called short, because it was not worth the cost
+     * of transferring the lease.
+     */
     private static final int CHANGES_MIN = 4;
 
     /**
-     * Short time slices in a row without a pause. The first time slices are short until the server
-     * has noticed the contention.
+     * How many consecutive short time slices are tolerated without a pause. The first ones are
+     * short until the server has noticed the contention.
      */
     private static final int SHORT_TIME_SLICES_FREE = 4;
 
@@ -105,10 +110,10 @@ public final class DirectoryDelegation {
     }
 
     /**
-     * Does all that may wait, before commands that change these directories. Takes them over where
-     * that pays off.
+     * Does everything that may block before a command changes these directories, and takes them
+     * over where that is worthwhile.
      *
-     * @return false when the server must decide the commands
+     * @return false if the server must decide the command
      */
     public boolean beforeChange(Call call, InodeId one, InodeId other) {
         synchronized (this) {
@@ -131,7 +136,7 @@ public final class DirectoryDelegation {
                 new Streak(Math.min(removalsInRow(call, nowNs) + 1, REMOVALS_IN_ROW), nowNs));
     }
 
-    /** Whether the caller has just removed several names in a row. */
+    /** Returns whether the caller has just removed several entries in a row. */
     public synchronized boolean isRemovingMany(Call call) {
         return removalsInRow(call, System.nanoTime()) == REMOVALS_IN_ROW;
     }
@@ -144,7 +149,8 @@ public final class DirectoryDelegation {
     }
 
     /**
-     * Whether the caller is removing many names. The commits that are due stay due for other calls.
+     * Returns whether a removal needs no commit, because the caller is removing many entries. The
+     * commits that are still due remain due for other calls.
      */
     private synchronized boolean skipsCommit(Call call, InodeId directory) {
         long nowNs = System.nanoTime();
@@ -202,8 +208,8 @@ public final class DirectoryDelegation {
     }
 
     /**
-     * Many changes of this directory are about to come, because it is new or is being removed. The
-     * first one takes it over.
+     * Announces many changes to this directory, because it is new or is being removed. The first of
+     * them takes it over.
      */
     public synchronized void expectChanges(InodeId directory) {
         Seen s = seen.computeIfAbsent(directory, _ -> new Seen());
@@ -234,9 +240,9 @@ public final class DirectoryDelegation {
     }
 
     /**
-     * The kernel asks for the attributes of a directory and for a name before each change. A
-     * request for READ would end the other mount's time slice at once. So a mount that takes time
-     * slices asks for WRITE here.
+     * Prepares for a lookup or an attribute request in a directory, which the kernel sends before
+     * each change. Requesting a READ lease for it would end the other mount's time slice at once,
+     * so a mount that takes turns with others requests WRITE here instead.
      */
     public void beforeLook(Call call, InodeId directory) {
         if (!leases.covers(directory, LeaseMode.READ) && isDue(directory, POLL_INTERVAL_NS, true)) {
@@ -264,7 +270,7 @@ public final class DirectoryDelegation {
             return true;
         } catch (FsException e) {
             if (e.errno() == Errno.EIO || e.errno() == Errno.EINTR) {
-                throw e; // The time of this call is over.
+                throw e; // This call has run out of time.
             }
             LOG.debug("{}: no directory delegation: {}", directory, e.getMessage());
             return false;
@@ -273,7 +279,9 @@ public final class DirectoryDelegation {
         }
     }
 
-    /** The mount returns a lease. */
+    /**
+     * Records that the mount is returning a lease. The return of a WRITE lease ends a time slice.
+     */
     public synchronized void onReturned(InodeId inode, LeaseMode held) {
         Seen s = held == LeaseMode.WRITE ? seen.get(inode) : null;
         if (s == null) {

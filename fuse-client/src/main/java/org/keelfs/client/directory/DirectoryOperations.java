@@ -38,9 +38,10 @@ import org.keelfs.wire.proto.MetadataProto.ReadDirectoryReply;
 import org.keelfs.wire.proto.MetadataProto.ReadDirectoryRequest;
 
 /**
- * Listings of directories. A cookie is the position of an entry, shifted past those of "." and
- * "..". Positions are never used again. So a listing stays correct while entries come and go, and a
- * cookie is valid in a new handle too.
+ * Lists directories, from the cache if it is complete and otherwise page by page from the metadata
+ * server. A readdir cookie is the position of an entry, shifted past the cookies of "." and "..".
+ * Positions are never reused, so a listing stays correct while entries are added and removed, and a
+ * cookie remains valid in a new handle.
  */
 public final class DirectoryOperations {
     private static final Name DOT = Name.of(".");
@@ -50,16 +51,18 @@ public final class DirectoryOperations {
     private static final int COOKIE_SHIFT = 2;
 
     /**
-     * Entries of one request: about 100 KiB with attributes, less than a millisecond of the server.
+     * The number of entries per request. With attributes they take about 100 KiB, and less than a
+     * millisecond of server time.
      */
     private static final int PAGE_ENTRIES = 512;
 
     /**
-     * Pages that are read to take over a directory. Names of a larger one are learnt one by one.
+     * The maximum number of pages read when taking over a directory. The further entries of a
+     * larger one are learned one by one.
      */
     private static final int LOAD_PAGES_MAX = 8;
 
-    /** These pages take up to this long. */
+    /** Reading these pages takes up to this long. */
     private static final long LOAD_NS = 20_000_000;
 
     private final Leases leases;
@@ -177,12 +180,13 @@ public final class DirectoryOperations {
     }
 
     /**
-     * Adds one entry, with attributes only while the directory's lease covers the name. An older
-     * page may show a removed name, and the kernel must not learn this name as present.
+     * Adds one entry, with attributes only if the directory's lease covers it. An older page may
+     * contain a removed entry, which the kernel must not cache as present.
      */
     private boolean add(InodeId directory, Listed listed, boolean plus, DirectorySink sink) {
         if (!sink.hasRoom(listed.name())) {
-            // Check first: after knownEntry, a recall waits for the kernel to get the attributes.
+            // Check for space first, because after knownEntry a recall waits for the kernel to get
+            // the attributes.
             return false;
         }
         Child child = listed.child();
@@ -247,7 +251,7 @@ public final class DirectoryOperations {
         return new DirectoryPage(position, listed, reply.getEnd(), last);
     }
 
-    /** Caches what the leases of a page cover. On the event loop. */
+    /** Caches those parts of a page that its leases cover. Runs on the event loop. */
     private void learn(
             InodeId directory,
             CachedDirectory cached,
@@ -280,11 +284,11 @@ public final class DirectoryOperations {
     }
 
     /**
-     * Caches the entries of a batch, with their attributes. Other mounts give back their leases for
-     * that. Waits.
+     * Caches the entries of a batch with their attributes, recalling leases from other mounts as
+     * needed. Blocks.
      *
-     * @param mode of the leases on all entries but directories
-     * @return position of the last entry
+     * @param mode the lease mode for all entries except directories
+     * @return the position of the last entry
      */
     long load(InodeId directory, Batch batch, LeaseMode mode) {
         return lastOf(
@@ -292,9 +296,9 @@ public final class DirectoryOperations {
     }
 
     /**
-     * Caches the entries of a batch, and the attributes that no other mount is changing. Waits.
+     * Caches the entries of a batch, and the attributes that no other mount is changing. Blocks.
      *
-     * @return position of the last entry
+     * @return the position of the last entry
      */
     long list(InodeId directory, Batch batch) {
         return lastOf(entriesOf(directory, batch));
@@ -327,7 +331,7 @@ public final class DirectoryOperations {
         return reader.isKnownRefused(call, directory, Modes.READ | Modes.WRITE | Modes.EXECUTE);
     }
 
-    /** Gets the WRITE lease of a directory, and reads its ACLs and names. */
+    /** Acquires the WRITE lease of a directory, and reads its ACLs and entries. */
     void own(Call call, InodeId directory) {
         try (InodeUse _ = access.use(call, directory, LeaseMode.WRITE, false)) {
             leases.expectUse(directory, LOAD_NS);
@@ -337,8 +341,9 @@ public final class DirectoryOperations {
     }
 
     /**
-     * Reads the names of a directory into the cache; of a large one only the first. A mount that
-     * takes time slices with others reads only the names that are new since its last time slice.
+     * Reads the entries of a directory into the cache, or only the first ones if it is large. A
+     * mount that takes turns with others reads only the entries that are new since its last time
+     * slice.
      */
     private void loadNames(InodeId inode) {
         CachedDirectory cached = cache.directory(inode);

@@ -36,18 +36,25 @@ import org.keelfs.model.Name;
 import org.keelfs.namespace.Modes;
 
 /**
- * Gets names, attributes, leases and the bytes of small files before a program asks for them. Many
- * files cost about as many round trips as one. A {@link PrefetchWindow} for each directory and need
- * decides; this class reports the misses and fetches the batches. Thread-safe.
+ * Prefetches directory entries, attributes, leases and the contents of small files before an
+ * application asks for them, so that many files cost about as many round trips as one. A {@link
+ * PrefetchWindow} for each directory and kind of data decides what to fetch. This class reports the
+ * misses to it, and fetches the batches. Thread-safe.
  */
 public final class DirectoryPrefetcher {
-    /** Larger files are worth a round trip of their own. Only their first layouts come ahead. */
+    /**
+     * The contents of files up to this size are prefetched. A larger file is worth its own round
+     * trip, so only its first layout is prefetched.
+     */
     private static final long FILE_BYTES_MAX = 64 << 10;
 
-    /** Beside the bytes of a larger file, one more call does not count. */
+    /**
+     * Above this size not even the layout is prefetched, because one more call is negligible
+     * compared with reading the file.
+     */
     private static final long LAYOUT_FILE_BYTES_MAX = 4 << 20;
 
-    /** A prefetch lists a directory with attributes. */
+    /** The permissions that a prefetch needs, because it lists a directory with attributes. */
     private static final int LISTS = Modes.READ | Modes.EXECUTE;
 
     private final Leases leases;
@@ -108,8 +115,9 @@ public final class DirectoryPrefetcher {
     }
 
     /**
-     * A program reads the beginning of a file, and the kernel does not have it. An open(2) would be
-     * too early a sign: the kernel may have the next files too. Never waits.
+     * Called when an application reads the beginning of a file that the kernel has not cached. An
+     * open(2) would be too early a signal, because the kernel may have cached the next files too.
+     * Never blocks.
      */
     public void onRead(Call call, InodeId inode) {
         Located file = located(inode);
@@ -124,7 +132,10 @@ public final class DirectoryPrefetcher {
         }
     }
 
-    /** A program looks up a name. Waits when it is worth listing the directory. */
+    /**
+     * Called before an application looks up a name. Blocks if it is worthwhile to list the
+     * directory.
+     */
     public void beforeLookup(Call call, InodeId parent, Name name) {
         if (!leases.covers(parent, LeaseMode.READ) || leases.isContended(parent)) {
             return;
@@ -144,20 +155,24 @@ public final class DirectoryPrefetcher {
     }
 
     private static void onHit(Use use, PrefetchWindow window, Child entry) {
-        // A directory says nothing: each path to a single file leads through some.
+        // A hit on a directory indicates nothing, because the path to even a single file leads
+        // through directories.
         if (entry.type() != FileType.DIRECTORY) {
             window.onHit(use, entry.position());
         }
     }
 
-    /** A program removes a directory. If it removes a tree, the next directory follows at once. */
+    /**
+     * Called when an application removes a directory. If it is removing a tree, the next directory
+     * follows at once.
+     */
     public void onRemovingDirectory(Call call) {
         changes.onHit(call.pid(), System.nanoTime());
     }
 
     /**
-     * Whether the program has just changed many files, and has listed this directory too, as {@code
-     * rm -r} does. Never waits.
+     * Returns whether the application has just changed many files and has also listed this
+     * directory, as {@code rm -r} does. Never blocks.
      */
     public boolean goesThroughTree(Call call, InodeId directory) {
         return isChanging(call) && isComplete(directory) && !leases.isContended(directory);
@@ -172,7 +187,10 @@ public final class DirectoryPrefetcher {
         return cached != null && cached.isComplete();
     }
 
-    /** A program needs the attributes of a file. Waits when it is worth getting many. */
+    /**
+     * Called when an application needs the attributes of a file. Blocks if it is worthwhile to
+     * fetch those of many files.
+     */
     public void beforeAttributes(Call call, InodeId inode) {
         Located file = located(inode);
         if (file == null) {
@@ -191,7 +209,10 @@ public final class DirectoryPrefetcher {
         return state != null && state.handles.isOpenForWriting();
     }
 
-    /** A program changes or removes a file. Waits when it is worth getting many WRITE leases. */
+    /**
+     * Called before an application changes or removes a file. Blocks if it is worthwhile to acquire
+     * many WRITE leases.
+     */
     public void beforeChange(Call call, InodeId inode) {
         Located file = located(inode);
         if (file == null) {
@@ -208,7 +229,8 @@ public final class DirectoryPrefetcher {
         if (reader.isKnownRefused(call, file.parent, LISTS)) {
             return;
         }
-        // First: a call that runs again on another thread must count once.
+        // Declare the wait first, so that a call that is repeated on another thread is counted
+        // only once.
         call.beforeWait(WaitRank.OTHER_MOUNT);
         var window = file.directory.window(mode == LeaseMode.WRITE ? Need.WRITE : Need.READ);
         Use use = use(call, trail, file.parent);
@@ -225,8 +247,8 @@ public final class DirectoryPrefetcher {
         try {
             window.onFetched(batch, listing.getAsLong());
         } catch (FsException e) {
-            // Another mount may have removed or closed the directory. The program's own call will
-            // see that.
+            // Another mount may have removed the directory or revoked access to it. The
+            // application's own call will report that.
             if (e.errno() != Errno.ESTALE && e.errno() != Errno.EACCES) {
                 throw e;
             }
@@ -244,7 +266,7 @@ public final class DirectoryPrefetcher {
             try {
                 var _ = directories.load(from.parent, batch, LeaseMode.READ);
             } catch (FsException _) {
-                return; // The program will meet the error, if it goes on.
+                return; // The application gets the error itself if it continues.
             }
             files = directory.following(batch.after(), batch.entries());
         }
@@ -284,9 +306,9 @@ public final class DirectoryPrefetcher {
     }
 
     /**
-     * Uses the READ lease. Null for a file in use, which needs no read-ahead. Null also for another
-     * mount's file under WRITE: a wrong guess would take its epoch over, and that costs a synced
-     * write.
+     * Starts a use of the READ lease, or returns null if the file should not be prefetched. A file
+     * that is in use needs no prefetch. Another mount's file that is held under WRITE is also
+     * skipped, because a wrong guess would take over its epoch, which costs a synced write.
      */
     private @Nullable LeaseUse useLease(InodeId inode) {
         FileState state = states.ifPresent(inode);

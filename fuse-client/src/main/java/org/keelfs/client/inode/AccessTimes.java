@@ -10,10 +10,10 @@ import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 
 /**
- * Access times by the rule of relatime (relatime_need_update of fs/inode.c), for reads that reach
- * the daemon. Programs of this mount see a new access time at once. The server gets it in the
- * background, so a read costs no round trip. The return of a WRITE lease sends it first; the end of
- * a READ lease drops it.
+ * Updates access times by the relatime rule (relatime_need_update in fs/inode.c), for reads that
+ * reach the daemon. Applications on this mount see a new access time at once, while the server
+ * receives it in the background, so that a read costs no round trip. A pending access time is sent
+ * before a WRITE lease is returned, and is dropped when a READ lease ends.
  */
 public final class AccessTimes {
     /** A read after this time changes the access time even when the file has not changed. */
@@ -27,7 +27,7 @@ public final class AccessTimes {
     private final WriteBacks writeBacks;
 
     /**
-     * @param rule of the mount
+     * @param rule the mount's atime options
      */
     public AccessTimes(
             InodeAccess access,
@@ -45,7 +45,7 @@ public final class AccessTimes {
     }
 
     /**
-     * @param handle that was read; 0: none
+     * @param handle the handle that was read, or 0 if there is none
      */
     public void onRead(Call call, InodeId inode, long handle) {
         CachedInode known = reader.cached(inode);

@@ -4,16 +4,16 @@ import java.util.List;
 import org.keelfs.client.cache.CachedDirectory.Listed;
 
 /**
- * Consecutive entries of a directory from the server. A handle keeps them, because the kernel asks
- * for a few at a time.
+ * Consecutive entries of a directory, as received from the server. A handle keeps the page, because
+ * the kernel asks for only a few entries at a time.
  *
- * @param after position before the first entry
- * @param entries by ascending positions
- * @param end whether no entry follows
- * @param lastPosition no entry had a higher position at that time
+ * @param after the position before the first entry
+ * @param entries the entries, by ascending position
+ * @param end whether no further entry follows
+ * @param lastPosition no entry of the directory had a higher position when the page was read
  */
 public record DirectoryPage(long after, List<Listed> entries, boolean end, long lastPosition) {
-    /** Whether this page answers which entry follows {@code position}. */
+    /** Returns whether this page can tell which entry follows {@code position}. */
     public boolean covers(long position) {
         if (position < after) {
             return false;

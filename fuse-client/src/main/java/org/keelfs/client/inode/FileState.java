@@ -16,10 +16,11 @@ import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 
 /**
- * State of one inode on this mount: open handles, the kernel's pages, errors to report, and an
- * {@link OwnedFile} while the mount holds the WRITE lease. {@link InodeAccess} locks it. A thread
- * with the lock may wait for servers, but never for another mount. Methods need the lock unless
- * they say otherwise.
+ * Everything that this mount tracks about one inode in use: its open handles, what the kernel has
+ * cached, the errors still to be reported, and an {@link OwnedFile} with the pending size and times
+ * while the mount holds the WRITE lease. {@link InodeAccess} locks it. A thread that holds the lock
+ * may wait for servers, but never for another mount. Methods need the lock unless they say
+ * otherwise.
  */
 public final class FileState implements AutoCloseable {
     public final InodeId inode;
@@ -31,15 +32,16 @@ public final class FileState implements AutoCloseable {
     public final WriteErrors errors = new WriteErrors();
 
     /**
-     * Held for writing while the server and this mount change the size and drop the bytes behind
-     * it. A read validates a stamp: the old size with the new bytes would show zeros that the file
-     * never had. The writer has locked this state.
+     * Held for writing while the server and this mount change the size and drop the bytes beyond
+     * it. A read validates an optimistic stamp of this lock, because the old size combined with the
+     * new bytes would show zeros that the file never contained. The writer also holds the lock of
+     * this state.
      */
     final StampedLock resizing = new StampedLock();
 
     /**
-     * Whether the last write(2), or a writer's fsync(2) after it, has got ENOSPC. Its program knows
-     * that the file is incomplete.
+     * Whether the last write(2), or a writer's fsync(2) after it, failed with ENOSPC. That
+     * application knows that the file is incomplete.
      */
     public volatile boolean writeRefused;
 
@@ -57,15 +59,15 @@ public final class FileState implements AutoCloseable {
     private final FileStates states;
 
     /**
-     * The batch with this file's size and times that is on its way to the server, or null. Its
-     * result enters the outcome into this state.
+     * The batch in flight to the server that carries this file's size and times, or null. Its
+     * result is a function that applies the outcome to this state.
      */
     private @Nullable CompletableFuture<Consumer<FileState>> sending;
 
     /** Null without the WRITE lease. */
     private volatile @Nullable OwnedFile owned;
 
-    /** Lost with the session, until {@link #settle} handles it. */
+    /** The owned file whose lease was lost with the session, until {@link #settle} handles it. */
     private volatile @Nullable OwnedFile lost;
 
     /** A new WRITE grant, until {@link #settle} handles it. */
@@ -91,7 +93,10 @@ public final class FileState implements AutoCloseable {
         states.unlock(this);
     }
 
-    /** A stamp for {@link #isUnresizedSince}, or 0 while the size is changing. Any thread. */
+    /**
+     * Returns an optimistic lock stamp for {@link #isUnresizedSince}, or 0 while the size is
+     * changing. Any thread may call this.
+     */
     public long sizeStamp() {
         return resizing.tryOptimisticRead();
     }
@@ -104,16 +109,20 @@ public final class FileState implements AutoCloseable {
     // ---- handles ----
 
     /**
-     * A new handle.
+     * Records a new handle.
      *
-     * @param cached whether the kernel may keep pages that it reads or writes through it
+     * @param cached whether the kernel may cache the pages that it reads or writes through the
+     *     handle
      */
     public void onOpen(boolean writable, boolean cached) {
         handles.onOpen(writable);
         pages.onOpen(writable, cached);
     }
 
-    /** Whether this was the last handle of a pinned file, which the caller must now unpin. */
+    /**
+     * Records the release of a handle. Returns whether it was the last handle of a pinned file,
+     * which the caller must now unpin.
+     */
     public boolean onRelease(boolean writable, boolean cached) {
         boolean unpin = handles.onRelease(writable);
         pages.onRelease(writable, cached, handles.isOpen());
@@ -132,7 +141,10 @@ public final class FileState implements AutoCloseable {
         return owned;
     }
 
-    /** The same for a caller that uses the lease. EIO: the lease was lost meanwhile. */
+    /**
+     * Returns the size and times, for a caller that is using the WRITE lease. Throws EIO if the
+     * lease has been lost in the meantime.
+     */
     public OwnedFile owned() {
         OwnedFile file = owned;
         if (file == null) {
@@ -147,7 +159,10 @@ public final class FileState implements AutoCloseable {
         return file != null && file.isMadeHere;
     }
 
-    /** This mount has just created the file, and no other mount knows it. */
+    /**
+     * Takes ownership of a file that this mount has just created, and that no other mount knows
+     * yet.
+     */
     public void ownMade(Attributes attributes) {
         owned = new OwnedFile(attributes, 0, true);
     }
@@ -157,7 +172,10 @@ public final class FileState implements AutoCloseable {
         granted.set(new OwnedFile(attributes, trimBound, false));
     }
 
-    /** The WRITE lease is gone. Unsent changes are lost with it, and fsync(2) reports that. */
+    /**
+     * Gives up ownership when the WRITE lease is gone. Any pending changes are lost with it, which
+     * fsync(2) reports.
+     */
     void disown() {
         OwnedFile file = owned;
         owned = null;
@@ -177,9 +195,9 @@ public final class FileState implements AutoCloseable {
     }
 
     /**
-     * The session is gone, and the lease with it. Any thread, without the lock: a thread with the
-     * lock may wait for the server, which answers only the next session. {@link #settle} does the
-     * rest.
+     * Records that the session is gone, and the lease with it. Any thread may call this without the
+     * lock, because the lock's holder may be waiting for the server, which replies only to the next
+     * session. {@link #settle} does the rest.
      */
     public synchronized void lose() {
         OwnedFile file = owned;
@@ -188,7 +206,10 @@ public final class FileState implements AutoCloseable {
         lost = file == null ? lost : file;
     }
 
-    /** The same after a suspension. The caller reports a loss: an unsent mtime alone is none. */
+    /**
+     * Gives up ownership of a lease that was broken during a suspension. It is up to the caller to
+     * report a loss, because a pending mtime alone does not count as one.
+     */
     public void onLeaseBroken() {
         owned = null;
         granted.set(null);
@@ -196,8 +217,8 @@ public final class FileState implements AutoCloseable {
     }
 
     /**
-     * Handles a lost session, a new grant and the end of a batch. Runs whenever a thread gets or
-     * releases the lock.
+     * Applies what happened asynchronously: a lost session, a new grant, or the completion of a
+     * batch. Runs whenever a thread acquires or releases the lock.
      */
     void settle() {
         OwnedFile file = lost;
@@ -231,8 +252,8 @@ public final class FileState implements AutoCloseable {
     }
 
     /**
-     * Forgets reads that the server does not know. utimensat(2) or the next holder of the lease
-     * sets the access time. Any thread.
+     * Discards the pending access time, because utimensat(2) or the next holder of the lease sets
+     * it. Any thread may call this.
      */
     public void dropAccess() {
         atimeNs = 0;
@@ -244,7 +265,7 @@ public final class FileState implements AutoCloseable {
         return atimeUnsent ? atimeNs : 0;
     }
 
-    /** The server has this access time. A later one stays unsent. */
+    /** Records that the server has this access time. A later one remains pending. */
     void onAccessSent(long sentNs) {
         if (atimeNs == sentNs) {
             dropAccess();
@@ -258,29 +279,40 @@ public final class FileState implements AutoCloseable {
         return atimeUnsent || (file != null && file.hasUnsent());
     }
 
-    /** Whether the server does not know a size above this one. */
+    /**
+     * Returns whether there is a pending size above this one, which the server does not know yet.
+     */
     boolean hasUnsentSizeAbove(long bytes) {
         OwnedFile file = owned;
         return file != null && file.hasUnsentSizeAbove(bytes);
     }
 
-    /** Whether programs have changed the file, and the server does not know it. Any thread. */
+    /**
+     * Returns whether applications have made changes to the file that the server does not know yet.
+     * Any thread may call this.
+     */
     public boolean hasUnsentChange() {
         OwnedFile file = owned;
         return file != null && file.hasUnsentChange();
     }
 
-    /** Whether a batch with this inode's size and times is on its way to the server. */
+    /** Returns whether a batch with this inode's size and times is in flight to the server. */
     public boolean isSending() {
         return sending != null;
     }
 
-    /** The sender must complete the future without taking the lock of any file. */
+    /**
+     * Records a batch in flight. The sender must complete the future without taking the lock of any
+     * file.
+     */
     void onSending(CompletableFuture<Consumer<FileState>> batch) {
         sending = batch;
     }
 
-    /** Waits until such a batch has arrived, so that the next command on the inode follows it. */
+    /**
+     * Waits until the batch in flight, if any, has arrived, so that the next command on the inode
+     * is ordered after it.
+     */
     public void awaitSent() {
         LockOrder.beforeWait(WaitRank.WRITE_BACK);
         if (sending != null) {
@@ -312,7 +344,9 @@ public final class FileState implements AutoCloseable {
         atimeUnsent = atimeUnsent || taken.atimeNs() != 0;
     }
 
-    /** Changes on their way are now in the server's attributes, or were put back. */
+    /**
+     * Records that the changes in flight are now part of the server's attributes, or were put back.
+     */
     public void arrived() {
         OwnedFile file = owned;
         if (file != null) {
@@ -338,7 +372,10 @@ public final class FileState implements AutoCloseable {
                 : file.overlay(known, atime, unreportedSectors, mayHaveDirtyPages());
     }
 
-    /** Atomic against {@link #lose}: a state must stay until its loss has become an error. */
+    /**
+     * Returns whether this state can be discarded. This is atomic with respect to {@link #lose},
+     * because a state must be kept until its loss has been turned into an error.
+     */
     synchronized boolean isIdle() {
         return !handles.isOpen()
                 && owned == null

@@ -9,12 +9,18 @@ import org.keelfs.base.Errno;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 
-/** States of inodes that this mount has open, owns, or has errors to report for. Thread-safe. */
+/**
+ * The table of {@link FileState}s, for the inodes that this mount has open, owns, or has errors to
+ * report for. A state is removed when it becomes idle. Thread-safe.
+ */
 public final class FileStates {
     private final ConcurrentHashMap<InodeId, FileState> states = new ConcurrentHashMap<>();
     private final AtomicLong disowned = new AtomicLong();
 
-    /** Only {@link InodeAccess} needs this: an idle state disappears when it is unlocked. */
+    /**
+     * Returns the state of an inode, creating it if necessary. This is only for {@link
+     * InodeAccess}, because an idle state disappears when it is unlocked.
+     */
     FileState getOrCreate(InodeId inode) {
         return states.computeIfAbsent(inode, this::made);
     }
@@ -27,21 +33,21 @@ public final class FileStates {
     void unlock(FileState state) {
         state.settle();
         if (state.isIdle() && !state.lock.hasQueuedThreads()) {
-            // Check once more: errors are added without the lock.
+            // Check again, because errors are added without the lock.
             states.computeIfPresent(
                     state.inode, (_, known) -> known == state && known.isIdle() ? null : known);
         }
         state.lock.unlock();
     }
 
-    /** A change that a program has made is lost. The same as {@link #onError} with EIO. */
+    /** Records that an application's change was lost, by calling {@link #onError} with EIO. */
     public void onLost(InodeId inode) {
         onError(inode, Errno.EIO);
     }
 
     /**
-     * Bytes or changes of a program are lost. When the inode is not open now, fsync(2) reports this
-     * to the next program that opens it. Needs no lock.
+     * Records that an application's data or changes were lost. If the inode is not open now,
+     * fsync(2) reports the error to the next application that opens it. Needs no lock.
      */
     public void onError(InodeId inode, Errno errno) {
         states.compute(
@@ -64,9 +70,13 @@ public final class FileStates {
                 });
     }
 
-    /** The WRITE lease of a locked file goes back. The server has its size and times. */
+    /**
+     * Gives up ownership of a locked file whose WRITE lease is being returned. The server already
+     * has its size and times.
+     */
     public void disown(FileState state) {
-        // Count first: a reader that no longer finds the owned size must see the new count.
+        // Count first, because a reader that no longer finds the owned size must see the new
+        // count.
         disowned.incrementAndGet();
         state.disown();
     }
@@ -76,7 +86,10 @@ public final class FileStates {
         return disowned.get();
     }
 
-    /** The state without its lock, to read volatile fields, or null. */
+    /**
+     * Returns the state without locking it, for reading its volatile fields, or null if there is
+     * none.
+     */
     public @Nullable FileState ifPresent(InodeId inode) {
         return states.get(inode);
     }

@@ -15,9 +15,10 @@ import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
 
 /**
- * Gets WRITE leases back for a program that writes to many open files, after another mount has
- * looked at them. The list of its {@link PrefetchWindow} is the writable handles, not a directory:
- * the files may lie in many directories, beside files that other mounts write. Thread-safe.
+ * Reacquires WRITE leases in batches for an application that writes to many open files, after
+ * another mount has accessed them. Its {@link PrefetchWindow} runs over the writable handles rather
+ * than over a directory, because the files may be spread over many directories, next to files that
+ * other mounts write. Thread-safe.
  */
 public final class HandlePrefetcher {
     private final Leases leases;
@@ -32,7 +33,10 @@ public final class HandlePrefetcher {
         this.reader = reader;
     }
 
-    /** A program writes through a handle. Waits when it is worth getting many leases. */
+    /**
+     * Called before an application writes through a handle. Blocks if it is worthwhile to acquire
+     * many leases.
+     */
     public void beforeWrite(Call call, InodeId inode, long handle) {
         Handles.FileHandle written = handles.file(handle);
         if (written == null) {
@@ -57,7 +61,10 @@ public final class HandlePrefetcher {
         written.prefetchUnused = false;
     }
 
-    /** A wrong guess is not repeated: another mount may be the writer of that file. */
+    /**
+     * Selects the files of a batch to prefetch. A file whose last prefetch went unused is skipped,
+     * because another mount may be its writer.
+     */
     private List<InodeId> takeWanted(List<Map.Entry<Long, InodeId>> batch) {
         List<InodeId> wanted = new ArrayList<>();
         for (Map.Entry<Long, InodeId> each : batch) {

@@ -14,13 +14,20 @@ import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.kernel.AppendFlags;
 import org.keelfs.model.InodeId;
 
-/** Open handles by number. Numbers of before a restart are unknown. */
+/**
+ * The table of the mount's open file and directory handles, indexed by the number that the kernel
+ * passes with each request. For a directory handle it keeps the end of the listing and the entries
+ * that were read ahead. Handle numbers that were issued before a restart are unknown.
+ */
 public final class Handles {
     /** An open file, and the write-back errors that were reported through it. */
     public static final class FileHandle {
         public final InodeId inode;
 
-        /** The job that opened a writable handle. Stores into mapped pages count for this job. */
+        /**
+         * The job that opened a writable handle. Stores into memory-mapped pages are attributed to
+         * this job.
+         */
         public final Job job;
 
         final int flags;
@@ -35,7 +42,7 @@ public final class Handles {
         /** Guarded by the lock of the inode's FileState. */
         public int errorsSeen;
 
-        /** Whether its lease was prefetched, and no write has come through it since. */
+        /** Whether the file's lease was prefetched and no write has used this handle since. */
         volatile boolean prefetchUnused;
 
         public FileHandle(InodeId inode, Job job, int flags, boolean cached, int errorsSeen) {
@@ -54,7 +61,10 @@ public final class Handles {
     /** Stands for no handle. */
     public static final long NONE = 0;
 
-    /** Pages of listings, up to 180 kB each. A listing that has lost its page reads it again. */
+    /**
+     * Maximum number of cached pages of directory listings, of up to 180 kB each. A listing whose
+     * page was evicted reads it again.
+     */
     static final int PAGES_MAX = 128;
 
     private final ConcurrentHashMap<Long, FileHandle> files = new ConcurrentHashMap<>();
@@ -104,7 +114,9 @@ public final class Handles {
         awaitingPin.remove(handle);
     }
 
-    /** The server has dropped all pins of the session, so open files need new ones. */
+    /**
+     * Queues all open files for pinning again, because the server has dropped the session's pins.
+     */
     public void onSessionLost() {
         awaitingPin.addAll(files.values());
     }
@@ -114,7 +126,9 @@ public final class Handles {
         return files.values().stream().filter(FileHandle::isWritable);
     }
 
-    /** The first writable handles with a higher number, each with its inode. */
+    /**
+     * Returns the first writable handles whose number is above {@code number}, each with its inode.
+     */
     public List<Map.Entry<Long, InodeId>> writableAfter(long number, int limit) {
         return writable.tailMap(number, false).entrySet().stream().limit(limit).toList();
     }
@@ -126,14 +140,15 @@ public final class Handles {
     }
 
     /**
-     * Position of the last entry when the listing began; null before the first read. Later entries
-     * are not shown: a program that renames or copies each entry would meet its new names for ever.
+     * Returns the position of the directory's last entry when the listing began, or null before the
+     * first read. Later entries are not listed, because an application that renames or copies each
+     * entry would otherwise keep finding the new entries and never finish.
      */
     public @Nullable Long streamEnd(long number) {
         return ends.get(number);
     }
 
-    /** Changes nothing if the listing has begun already. */
+    /** Records where a listing ends, unless the listing has already begun. */
     public void beginStream(long number, long end) {
         ends.putIfAbsent(number, end);
     }
@@ -148,7 +163,7 @@ public final class Handles {
         pages.put(number, page);
     }
 
-    /** The directory handle is closed, or reads from the start again. */
+    /** Forgets the state of a listing when its directory handle is closed or rewound. */
     public synchronized void endStream(long number) {
         ends.remove(number);
         pages.remove(number);

@@ -17,13 +17,17 @@ import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
 
 /**
- * Acquires everything that a thread can hold on an inode: the use of its lease, the lock on its
- * pages in the kernel, the lock of its state, and the lock on its size, in this order
+ * The single place where a thread acquires the leases and locks of an inode, so that their order
+ * can be enforced and deadlocks avoided. The order is: the use of the inode's lease, the lock on
+ * its pages in the kernel, the lock of its state, and the lock on its size
  * (docs/design/locking.md). No other class may take them. Each method declares its wait to {@link
  * LockOrder} even if it does not block. Thread-safe.
  */
 public final class InodeAccess {
-    /** Attempts to have two leases at once. Two are enough unless other mounts use both files. */
+    /**
+     * Maximum number of attempts to use two leases at once. Two attempts are enough unless other
+     * mounts use both files.
+     */
     private static final int LEASE_ATTEMPTS_MAX = 16;
 
     /** A lock that the current thread holds until it closes this object. */
@@ -63,10 +67,11 @@ public final class InodeAccess {
     // ---- leases ----
 
     /**
-     * Uses a lease with at least this mode, and gets it from the server if necessary.
+     * Starts using a lease of at least the given mode, and acquires it from the server if
+     * necessary.
      *
-     * @param kernelIo whether the kernel may need the reply before it can drop its pages. A lease
-     *     that is being recalled then serves too.
+     * @param kernelIo whether the kernel may need the reply before it can drop its pages. If so, a
+     *     lease that is being recalled is also accepted.
      * @throws FsException ESTALE if the inode is gone, EIO at the deadline
      */
     public InodeUse use(Call call, InodeId inode, LeaseMode least, boolean kernelIo) {
@@ -78,7 +83,8 @@ public final class InodeAccess {
     }
 
     /**
-     * Like the other {@code use}, for a request that may become I/O of the kernel while it waits.
+     * Starts using a lease of at least the given mode, for a request that may turn into kernel I/O
+     * while it waits for the lease.
      */
     public InodeUse use(Call call, InodeId inode, LeaseMode least, BooleanSupplier kernelIo) {
         call.beforeWait(WaitRank.OTHER_MOUNT);
@@ -94,7 +100,10 @@ public final class InodeAccess {
         return held == null ? null : new InodeUse(inode, held, reader);
     }
 
-    /** Takes over the use that came with the creation of an inode; null if no lease came. */
+    /**
+     * Takes over the lease use that was granted when the inode was created. Returns null if no
+     * lease was granted.
+     */
     public @Nullable InodeUse take(InodeId inode, AwaitedUse awaited) {
         return awaited.take() instanceof LeaseUse granted
                 ? new InodeUse(inode, granted, reader)
@@ -102,17 +111,17 @@ public final class InodeAccess {
     }
 
     /**
-     * Uses a READ lease for a prefetch, which waits only for servers and ends on another thread.
-     * Returns null without such a lease. Never waits.
+     * Starts using a READ lease for a prefetch, which waits only for servers and completes on
+     * another thread. Returns null if the mount has no such lease. Never waits.
      */
     public @Nullable LeaseUse tryUseInBackground(InodeId inode) {
         return leases.tryUse(inode, LeaseMode.READ, false);
     }
 
     /**
-     * A file that is open for writing is used under WRITE only (DESIGN, "Leases"). Under READ a
-     * page fault would wait for WRITE with its page locked, and the recall would wait for this
-     * page.
+     * Returns the lease mode to request, which is always WRITE for a file that is open for writing
+     * (DESIGN, "Leases"). Under a READ lease, a page fault would wait for WRITE with its page
+     * locked, while the recall would wait for that page.
      */
     private LeaseMode needed(InodeId inode, LeaseMode least) {
         FileState state = states.ifPresent(inode);
@@ -144,7 +153,10 @@ public final class InodeAccess {
 
     // ---- the kernel's pages ----
 
-    /** Keeps direct writes away while a READ fills pages of the kernel ({@link KernelPages}). */
+    /**
+     * Blocks direct writes while a READ request fills the kernel's page cache ({@link
+     * KernelPages}).
+     */
     public Section fillPages(Call call, FileState state) {
         LockOrder.beforeWait(WaitRank.PAGES);
         long stamp = state.pages.beginFill(call);
@@ -152,9 +164,10 @@ public final class InodeAccess {
     }
 
     /**
-     * Keeps fills of the kernel's pages away during a write that bypasses them.
+     * Blocks fills of the kernel's page cache during a write that bypasses it.
      *
-     * @param fills {@link KernelPages#fills} before the pages were dropped; negative for any number
+     * @param fills the value of {@link KernelPages#fills} before the pages were dropped, or a
+     *     negative number to accept any value
      * @return null if more pages have been filled since
      */
     public @Nullable Section writePastPages(Call call, FileState state, long fills) {
@@ -182,10 +195,10 @@ public final class InodeAccess {
     }
 
     /**
-     * Locks the state of an inode for a program's call. A truncation holds this lock until the
-     * metadata server replies.
+     * Locks the state of an inode for an application's system call. The wait can be long, because a
+     * truncation holds this lock until the metadata server replies.
      *
-     * @throws FsException EIO at the deadline, EINTR if the program is killed
+     * @throws FsException EIO at the deadline, EINTR if the application is killed
      */
     public FileState lock(Call call, InodeId inode) {
         return lock(inode, state -> lockInTime(call, state));
@@ -222,7 +235,10 @@ public final class InodeAccess {
         return state.lock.tryLock() && keepIfCurrent(state) ? state : null;
     }
 
-    /** The previous holder may have removed an idle state from the table. */
+    /**
+     * Checks that a state that was just locked is still in the table, and unlocks it if not. The
+     * previous holder of the lock may have removed it as idle.
+     */
     private boolean keepIfCurrent(FileState state) {
         if (!state.equals(states.ifPresent(state.inode))) {
             state.lock.unlock();
@@ -245,7 +261,10 @@ public final class InodeAccess {
         }
     }
 
-    /** Makes parallel reads of a locked file start again ({@link FileState#sizeStamp}). */
+    /**
+     * Takes the size lock of a file whose state is locked, which makes concurrent reads retry
+     * ({@link FileState#sizeStamp}).
+     */
     public Section resize(FileState state) {
         LockOrder.beforeWait(WaitRank.RESIZE);
         long stamp = state.resizing.writeLock();

@@ -6,9 +6,9 @@ import org.keelfs.client.api.OpenFlags;
 import org.keelfs.model.Attributes;
 
 /**
- * Refuses data operations on immutable and append-only files, also for root. The kernel cannot do
- * this, because it does not know the flags of a FUSE inode. Commands refuse changes of names and
- * attributes.
+ * Enforces the immutable and append-only flags for data operations, even against root. The kernel
+ * cannot do this, because it does not know the flags of a FUSE inode. Changes to directory entries
+ * and attributes are refused by the metadata commands instead.
  */
 public final class InodeFlags {
     /** FS_IMMUTABLE_FL of FS_IOC_SETFLAGS. */
@@ -20,12 +20,15 @@ public final class InodeFlags {
     /** FS_NOATIME_FL of FS_IOC_SETFLAGS. */
     private static final int NO_ATIME = 0x80;
 
-    /** The other hosts of a shared block device would not see a write in this mount's buffer. */
+    /**
+     * Flags that forbid writes. A shared block device is included because its other hosts would not
+     * see a write that is in this mount's buffer.
+     */
     private static final int UNWRITABLE = IMMUTABLE | Attributes.SHARED_DEVICE;
 
     private InodeFlags() {}
 
-    /** may_open of fs/namei.c. */
+    /** Checks the flags of an open as may_open in Linux's fs/namei.c does. */
     public static void requireMayOpen(Attributes attributes, int flags) {
         boolean truncates = (flags & OpenFlags.TRUNCATE) != 0;
         boolean writes = OpenFlags.writes(flags) || truncates;
@@ -44,7 +47,10 @@ public final class InodeFlags {
         }
     }
 
-    /** vfs_fallocate of fs/open.c: an append-only file may only get more room. */
+    /**
+     * Checks an fallocate as vfs_fallocate in Linux's fs/open.c does: an append-only file permits
+     * only the allocation of space.
+     */
     public static void requireMayAllocate(Attributes attributes, int mode) {
         boolean more = (mode & ~OpenFlags.FALLOC_KEEP_SIZE) != 0;
         if (has(attributes, UNWRITABLE) || (has(attributes, APPEND_ONLY) && more)) {

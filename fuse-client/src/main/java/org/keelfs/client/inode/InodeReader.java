@@ -32,7 +32,12 @@ import org.keelfs.wire.proto.MetadataProto.GetInodeReply;
 import org.keelfs.wire.proto.MetadataProto.LeaseGrant;
 import org.keelfs.wire.proto.MetadataProto.Xattr;
 
-/** Attributes, xattrs and targets of inodes: from the cache under a lease, else from the server. */
+/**
+ * Reads the attributes, extended attributes and symlink targets of inodes. They come from the cache
+ * while a lease covers the inode, and from the metadata server otherwise. Local changes that the
+ * server has not yet seen are applied on top. This class also fills the cache when a lease is
+ * granted, and decides how long the kernel may cache attributes.
+ */
 public final class InodeReader {
     private static final int SUID_SGID = 06000;
 
@@ -61,12 +66,14 @@ public final class InodeReader {
         this.kernelNames = kernelNames;
     }
 
-    /** {@link Leases#acquireForWriting}. */
+    /**
+     * Calls {@link Leases#acquireForWriting}, and caches the inodes that arrive with the grants.
+     */
     void acquireForWriting(List<InodeId> inodes) {
         leases.acquireForWriting(inodes, this::onAcquired);
     }
 
-    /** {@link InodeUse#attributes}. */
+    /** Implements {@link InodeUse#attributes}. */
     Attributes underLease(Call call, InodeId inode) {
         CachedInode known = cache.inode(inode);
         return overlay(
@@ -79,10 +86,11 @@ public final class InodeReader {
     }
 
     /**
-     * Whether the cached inode shows that the caller lacks a right which the server checks. A
-     * prefetch must not ask then: the audit log would count a refusal. Never waits.
+     * Returns whether the cached inode shows that the caller lacks a permission that the server
+     * checks. A prefetch must not send its request in that case, because the audit log would record
+     * a denial. Never waits.
      *
-     * @param mask of access(2)
+     * @param mask the permissions required, as in access(2)
      */
     public boolean isKnownRefused(Call call, InodeId inode, int mask) {
         CachedInode known = namespace.session().rights().isLimited() ? cached(inode) : null;
@@ -102,7 +110,7 @@ public final class InodeReader {
         return cached == null ? null : cached.parent();
     }
 
-    /** Attributes as programs of this mount see them. */
+    /** Returns the attributes as applications on this mount see them. */
     public Attributes attributes(Call call, InodeId inode) {
         LockOrder.beforeWait(WaitRank.OTHER_MOUNT);
         while (true) {
@@ -113,7 +121,8 @@ public final class InodeReader {
             if (seen == null) {
                 seen = overlay(fetchOrRemoved(call, inode, WaitRank.OTHER_MOUNT));
             }
-            // If the lease was returned meanwhile, the server's answer may lack the last size.
+            // If the lease was returned in the meantime, the server's reply may lack the latest
+            // size.
             if (owned == null || owned.equals(ownedOrNull(inode))) {
                 return seen;
             }
@@ -126,8 +135,9 @@ public final class InodeReader {
     }
 
     /**
-     * Attributes under a lease that is being recalled, or null. The server would answer too late:
-     * the kernel ignores attributes that arrive after the invalidation (docs/decisions/0024).
+     * Returns the cached attributes under a lease that is being recalled, or null. The server would
+     * reply too late, because the kernel ignores attributes that arrive after the invalidation
+     * (docs/decisions/0024).
      */
     private @Nullable Attributes underRecalledLease(InodeId inode) {
         return leases.look(
@@ -139,8 +149,9 @@ public final class InodeReader {
     }
 
     /**
-     * The kernel does not report that a directory is a working directory, or that a pipe is open.
-     * After their removal this mount shows their last attributes.
+     * Fetches the attributes, or returns the last known ones if the inode was removed. A removed
+     * inode may still be in use, because the kernel does not report that a directory is a working
+     * directory or that a pipe is open.
      */
     private Attributes fetchOrRemoved(Call call, InodeId inode, WaitRank rank) {
         try {
@@ -161,10 +172,11 @@ public final class InodeReader {
     }
 
     /**
-     * Nanoseconds for which the kernel may keep attributes under a lease. 0 with setuid or setgid:
-     * writes clear these bits here, and the kernel does not expect that. 0 also for a file whose
-     * holes are being filled: its blocks are known only when they are stored. 0 also without a
-     * name, for {@code LatestLookups}.
+     * Returns how many nanoseconds the kernel may cache these attributes under a lease. The result
+     * is 0 for a setuid or setgid file, because writes clear these bits in the mount and the kernel
+     * does not expect that. It is also 0 for a file whose holes are being filled, because its block
+     * count is known only once the data is stored, and for a file without links, for the sake of
+     * {@code LatestLookups}.
      */
     public long validNs(Attributes attributes) {
         InodeId inode = attributes.inode();
@@ -179,8 +191,8 @@ public final class InodeReader {
     }
 
     /**
-     * Whether these attributes belong to the current lease. The kernel must not keep older ones:
-     * their invalidation may be over already.
+     * Returns whether these attributes belong to the current lease. The kernel must not cache older
+     * ones, because their invalidation may already have happened.
      */
     private boolean isNewest(Attributes attributes) {
         CachedInode known = cache.inode(attributes.inode());
@@ -188,9 +200,9 @@ public final class InodeReader {
     }
 
     /**
-     * Whether the kernel must ask each time. It drops the attributes itself after each write that
-     * goes through its pages. A recall drops those pages anyway, so kept attributes cause no
-     * further invalidation (decision 0024).
+     * Returns whether writes require the kernel to ask for the attributes each time. The kernel
+     * itself drops the attributes after each write through its page cache. A recall drops those
+     * pages anyway, so cached attributes cause no further invalidation (decision 0024).
      */
     private boolean isBeingWritten(Attributes file) {
         InodeId inode = file.inode();
@@ -199,7 +211,7 @@ public final class InodeReader {
             return false;
         }
         if (state.handles.isOpenForWriting()) {
-            // A file without stored sectors shows one as soon as a page may be dirty.
+            // A file without stored sectors reports one sector as soon as a page may be dirty.
             if (!state.pages.mayExist()
                     || state.pages.areWrittenPast()
                     || state.pages.wereWrittenBack
@@ -261,14 +273,19 @@ public final class InodeReader {
         return new FsException(e == Errno.ENOENT ? Errno.ESTALE : e, inode + " is gone");
     }
 
-    /** Caches an inode if this mount takes its lease. On the event loop. */
+    /**
+     * Caches an inode if this mount accepts the lease that came with it. Runs on the event loop.
+     */
     public void learn(LeaseGrant grant, Supplier<CachedInode> answer) {
         if (!isUnaskedBesideWriters(grant)) {
             leases.onGrant(grant, () -> keepSettled(grant, answer.get()));
         }
     }
 
-    /** Does not cache an answer that may miss a change which the server has still to get. */
+    /**
+     * Caches the inode of a reply, unless the reply may lack a pending change that the server has
+     * not yet received.
+     */
     private void keepSettled(LeaseGrant grant, CachedInode fetched) {
         if (writer.isPending(fetched.attributes().inode())) {
             resume(grant, fetched.attributes());
@@ -281,9 +298,10 @@ public final class InodeReader {
     }
 
     /**
-     * Whether this is a new lease on a file that is open for writing here. The mount takes only the
-     * WRITE that it has asked for (DESIGN, "Leases"). A WRITE of the kernel that waits for its own
-     * grant keeps a page locked, and the recall of this lease would wait for this page.
+     * Returns whether this is an unrequested lease on a file that is open for writing on this
+     * mount. For such a file the mount accepts only the WRITE lease that it has requested (DESIGN,
+     * "Leases"). A WRITE request from the kernel keeps a page locked while it waits for its own
+     * grant, and the recall of the unrequested lease would wait for that page.
      */
     private boolean isUnaskedBesideWriters(LeaseGrant grant) {
         var inode = new InodeId(grant.getInode());
@@ -294,7 +312,7 @@ public final class InodeReader {
                 && (read || !leases.holds(inode, LeaseMode.WRITE));
     }
 
-    /** A requested grant has come, with new attributes. On the event loop. */
+    /** Caches the attributes that arrive with a requested lease. Runs on the event loop. */
     void onAcquired(AcquireLeaseReply reply) {
         CachedInode fetched =
                 decode(
@@ -305,7 +323,7 @@ public final class InodeReader {
         keepSettled(reply.getLease(), fetched);
     }
 
-    /** Caches what came with a grant that is held now. On the event loop. */
+    /** Caches the inode that came with a lease that the mount now holds. Runs on the event loop. */
     public void keep(LeaseGrant grant, CachedInode fetched) {
         Attributes attributes = fetched.attributes();
         resume(grant, attributes);
@@ -313,7 +331,10 @@ public final class InodeReader {
         own(grant, attributes);
     }
 
-    /** Changes nothing if the mount owns the file already. */
+    /**
+     * Takes ownership of the inode if the grant is a WRITE lease. Changes nothing if the mount
+     * already owns it.
+     */
     private void own(LeaseGrant grant, Attributes attributes) {
         boolean write = grant.getMode() == org.keelfs.wire.proto.MetadataProto.LeaseMode.WRITE;
         if (write) {

@@ -28,8 +28,8 @@ public final class InodeUse implements AutoCloseable {
     }
 
     /**
-     * The present attributes. If they are not cached, the server is asked, which answers the holder
-     * of a lease at once.
+     * Returns the current attributes. If they are not cached, they are fetched from the server,
+     * which replies to a lease holder immediately.
      *
      * @throws org.keelfs.base.FsException ESTALE if the inode is gone
      */

@@ -10,8 +10,9 @@ import org.keelfs.namespace.CommandOutcome;
 
 /**
  * Pins open files at the metadata server, so that they survive when another host removes their last
- * name. A recall of the lease normally triggers the pin just in time. A suspended host gets no
- * recall, so files that stay open are also pinned in advance. Thread-safe; takes no file lock.
+ * link. Normally the recall of the file's lease triggers the pin just in time. A suspended host
+ * receives no recalls, so files that stay open are also pinned in advance. Thread-safe; takes no
+ * file lock.
  */
 public final class OpenFilePins {
     /** Most files are closed sooner, and so cost neither a pin nor an unpin. */

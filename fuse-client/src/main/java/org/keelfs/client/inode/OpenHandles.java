@@ -6,9 +6,9 @@ import org.keelfs.base.LockOrder;
 import org.keelfs.base.WaitRank;
 
 /**
- * Number of open handles of an inode, and the pin at the server that keeps an inode without a name.
- * Thread-safe without the file's lock: a recall must pin an open file, and a thread with this lock
- * may be waiting for the recall.
+ * Counts the open handles of an inode and tracks its pin, which makes the metadata server keep the
+ * inode after its last link is removed. Thread-safe without the file's lock, because a recall must
+ * pin an open file while a thread that holds that lock may be waiting for the recall.
  */
 public final class OpenHandles {
     private volatile int all;
@@ -17,10 +17,16 @@ public final class OpenHandles {
     private volatile boolean pinAcknowledged;
     private volatile boolean gone;
 
-    /** Unpins that are decided, and not yet answered or given up. */
+    /**
+     * Number of unpins that have been decided on and have neither received a reply nor been
+     * abandoned.
+     */
     private volatile int unpins;
 
-    /** The size of the file when this mount removed its last name; negative if it has not. */
+    /**
+     * The size of the file when this mount removed its last link, or a negative number if it has
+     * not done so.
+     */
     volatile long unnamedBytes = -1;
 
     synchronized void onOpen(boolean forWriting) {
@@ -45,8 +51,8 @@ public final class OpenHandles {
     }
 
     /**
-     * The server may have a pin that this object has given up. Returns whether the caller must now
-     * unpin.
+     * Handles a pin that the server may still have although this object has released it. Returns
+     * whether the caller must now unpin.
      */
     synchronized boolean onStrayPin() {
         if (isOpen()) {
@@ -58,7 +64,10 @@ public final class OpenHandles {
         return true;
     }
 
-    /** An unpin is answered or given up. The unpin may have ended a later pin. */
+    /**
+     * Records that an unpin has received its reply or was abandoned. The pin is no longer
+     * considered acknowledged, because the unpin may have cancelled a later pin.
+     */
     synchronized void onUnpinned() {
         unpins--;
         pinAcknowledged = false;
@@ -66,13 +75,16 @@ public final class OpenHandles {
     }
 
     /**
-     * Whether an unpin is on its way. A new pin could overtake it, so no program opens the file.
+     * Returns whether an unpin is in flight. No application may open the file during that time,
+     * because a new pin could overtake the unpin.
      */
     public boolean isUnpinning() {
         return unpins > 0;
     }
 
-    /** Waits, without the file's lock, until no unpin is on its way. EINTR at an interrupt. */
+    /**
+     * Waits, without the file's lock, until no unpin is in flight. Fails with EINTR if interrupted.
+     */
     public synchronized void awaitUnpinned() {
         LockOrder.beforeWait(WaitRank.FILE); // The unpin may have to wait for the lock of any file.
         try {
@@ -101,7 +113,10 @@ public final class OpenHandles {
         pinned = nowPinned;
     }
 
-    /** Whether the server may have no pin. Then pin the inode again before its name is removed. */
+    /**
+     * Returns whether the server may lack the pin. If so, the caller must pin the inode again
+     * before its link is removed.
+     */
     public boolean isPinUncertain() {
         return !pinAcknowledged;
     }
@@ -117,8 +132,8 @@ public final class OpenHandles {
     }
 
     /**
-     * Marks an open inode as pinned. Returns whether the caller must tell the server. Several
-     * callers may do so until the server has answered one of them.
+     * Marks the inode as pinned if it is open, and returns whether the caller must send the pin to
+     * the server. Several callers may do so until the server has replied to one of them.
      */
     public synchronized boolean pinIfOpen() {
         if (!isOpen() || gone) {

@@ -4,9 +4,10 @@ import org.keelfs.model.Attributes;
 import org.keelfs.model.FileSize;
 
 /**
- * Size, times and space of a file while this mount holds its WRITE lease. They are newer than the
- * server's. The object lives as long as the lease. Changed under the file's lock; other threads
- * read the volatile fields.
+ * The size, times and allocated space of a file while this mount holds its WRITE lease. Writes
+ * update these values locally, so they are newer than the metadata server's, and this object tracks
+ * which changes are pending and which are in flight. It lives as long as the lease. Modified under
+ * the file's lock; other threads read the volatile fields.
  */
 public final class OwnedFile {
     private static final int SECTOR = 4096;
@@ -17,7 +18,7 @@ public final class OwnedFile {
     /** This mount has created the file and owned it since, so no other mount can have it open. */
     public final boolean isMadeHere;
 
-    /** A truncation under this lease has told the size to the kernel. */
+    /** Whether a truncation under this lease has reported the size to the kernel. */
     public volatile boolean wasTruncated;
 
     private volatile long size;
@@ -30,10 +31,12 @@ public final class OwnedFile {
     /** The nodes may hold bytes beyond the end of the file, up to this offset. */
     private long trimBound;
 
-    /** Changes that still have to be sent. Size and mtime in here mean the current ones. */
+    /**
+     * Changes that have yet to be sent. A size or mtime in this value stands for the current one.
+     */
     private volatile Unsent unsent = Unsent.NOTHING;
 
-    /** Changes on their way to the server, and not yet in the server's attributes. */
+    /** Changes that are in flight to the server and not yet reflected in its attributes. */
     private volatile Unsent underWay = Unsent.NOTHING;
 
     OwnedFile(Attributes attributes, long trimBound, boolean isMadeHere) {
@@ -44,7 +47,7 @@ public final class OwnedFile {
         this.isMadeHere = isMadeHere;
     }
 
-    /** Any thread. */
+    /** Returns the size in bytes. May be called from any thread. */
     public long size() {
         return size;
     }
@@ -59,7 +62,8 @@ public final class OwnedFile {
     }
 
     /**
-     * Something failed half-way, or ran beside a truncation: the nodes may hold bytes up to here.
+     * Records that the storage nodes may hold bytes up to {@code end}, because an operation failed
+     * halfway or ran concurrently with a truncation.
      */
     public void mayHold(long end) {
         trimBound = Math.max(trimBound, end);
@@ -93,9 +97,10 @@ public final class OwnedFile {
     }
 
     /**
-     * Chunks of another file have replaced some of this one. The server knows all attributes.
+     * Records that chunks of another file have replaced some chunks of this one. The server already
+     * knows all the resulting attributes.
      *
-     * @param bound the last chunk may hold bytes beyond the end of the file, up to this offset
+     * @param bound offset up to which the last chunk may hold bytes beyond the end of the file
      */
     public void onCloned(Attributes now, long bound) {
         size = now.size();
@@ -105,7 +110,10 @@ public final class OwnedFile {
         trimBound = reach > size ? reach : 0;
     }
 
-    /** The server has set the times, after all writes that it does not know. */
+    /**
+     * Records that the server has set the times, which supersede those of all writes that it has
+     * not yet been told about.
+     */
     public void onTimesSet(long newMtimeNs) {
         mtimeNs = newMtimeNs;
         unsent = new Unsent(unsent.size(), 0, 0, unsent.allocatedDelta(), unsent.killSuidGid());
@@ -138,14 +146,14 @@ public final class OwnedFile {
         return !unsent.equals(Unsent.NOTHING);
     }
 
-    /** Any thread. */
+    /** Returns whether a modification is pending or in flight. May be called from any thread. */
     boolean hasUnsentChange() {
         return unsent.isChange() || underWay.isChange();
     }
 
     /**
-     * Whether fdatasync(2) must send the size or the sectors. Without them the data is not found
-     * after a crash: a file without sectors looks like a hole.
+     * Returns whether fdatasync(2) must send the size or the sector count. Without them the data
+     * would not be found after a crash, because a file without sectors looks like a hole.
      */
     public boolean hasUnsentExtent() {
         return unsent.size() != 0 || unsent.allocatedDelta() != 0;
@@ -155,7 +163,10 @@ public final class OwnedFile {
         return unsent.killSuidGid();
     }
 
-    /** Whether the server lacks more than times and the count of sectors. Any thread. */
+    /**
+     * Returns whether a change of size or mode, as opposed to times and the sector count, is
+     * pending or in flight. May be called from any thread.
+     */
     public boolean hasUnsentSizeOrMode() {
         Unsent left = unsent;
         Unsent sent = underWay;
@@ -163,9 +174,10 @@ public final class OwnedFile {
     }
 
     /**
-     * Takes the unsent changes. They count as sent from now on.
+     * Takes the pending changes, which are considered in flight from now on.
      *
-     * @param sizeMax bytes; a larger size is cut to this, and stays unsent
+     * @param sizeMax largest size to send, in bytes; a larger size is capped at this value and
+     *     remains pending
      */
     Unsent take(long sizeMax) {
         Unsent all = unsent;
@@ -175,14 +187,14 @@ public final class OwnedFile {
         return taken;
     }
 
-    /** Whether the server does not know a size above this one. */
+    /** Returns whether a size above {@code bytes} has yet to be sent to the server. */
     boolean hasUnsentSizeAbove(long bytes) {
         return unsent.size() > bytes;
     }
 
     /**
-     * Dirty bytes were dropped before the return of the lease. The server never gets a size that
-     * covers them.
+     * Records that dirty data was discarded before the lease was returned. The size is reduced, so
+     * that the server never receives a size that covers the discarded bytes.
      */
     public void onDropped(long storedSize) {
         if (hasUnsentSizeAbove(storedSize)) {
@@ -210,17 +222,21 @@ public final class OwnedFile {
                         unsent.killSuidGid() || taken.killSuidGid());
     }
 
-    /** Changes on their way are now in the server's attributes, or were put back. */
+    /**
+     * Records that the changes in flight are now reflected in the server's attributes, or were put
+     * back.
+     */
     void arrived() {
         underWay = Unsent.NOTHING;
     }
 
     /**
-     * The server's attributes with the changes that the server does not know yet. Any thread.
+     * Applies the changes that the server does not know yet to its attributes. May be called from
+     * any thread.
      *
-     * @param unreportedSectors {@link org.keelfs.client.data.FileData#unreportedSectors}, read
-     *     before this call
-     * @param mayHaveDirtyPages whether the kernel may have pages with unsent changes
+     * @param unreportedSectors the result of {@link
+     *     org.keelfs.client.data.FileData#unreportedSectors}, read before this call
+     * @param mayHaveDirtyPages whether the kernel may have dirty pages of the file
      */
     Attributes overlay(
             Attributes known, long atimeNs, long unreportedSectors, boolean mayHaveDirtyPages) {
@@ -256,7 +272,10 @@ public final class OwnedFile {
         return sectors + unreportedSectors < Math.ceilDiv(size, SECTOR);
     }
 
-    /** Stored and dirty sectors. The dirty ones count only as far as the file has holes. */
+    /**
+     * Returns the number of stored and dirty sectors. Dirty sectors are counted only up to the
+     * number of sectors in the file's holes.
+     */
     private long sectorsWith(long untold, boolean mayHaveDirtyPages) {
         long stored = sectors;
         long holes = Math.max(0, Math.ceilDiv(size, SECTOR) - stored);

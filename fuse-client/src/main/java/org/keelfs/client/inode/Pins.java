@@ -9,7 +9,10 @@ import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.model.InodeId;
 import org.keelfs.namespace.CommandOutcome;
 
-/** Pins at the server. A pin keeps an open file alive after its last name is gone. */
+/**
+ * Creates and releases pins at the metadata server. A pin keeps an open file alive after its last
+ * link is removed.
+ */
 public record Pins(
         Leases leases,
         NamespaceWriter writer,
@@ -17,14 +20,20 @@ public record Pins(
         FileData data,
         FileStates states,
         InodeAccess access) {
-    /** Pins a file with a locked state. Waits for the server. ESTALE: the file is gone. */
+    /**
+     * Pins a file whose state the caller has locked, and waits for the server. Fails with ESTALE if
+     * the file no longer exists.
+     */
     public void pin(FileState state) {
         var _ = writer.submit(List.of(writer.issuePin(state.inode, true))).getFirst().orThrow();
         state.handles.pinned(true);
         state.handles.pinAcknowledged();
     }
 
-    /** The last handles of these files are closed. A file without a name ends now. */
+    /**
+     * Unpins files whose last handles have been closed. A file without links is deleted at this
+     * point.
+     */
     public void unpin(List<InodeId> inodes) {
         if (inodes.isEmpty()) {
             return;

@@ -15,27 +15,29 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Files without a name that this mount keeps open for a moment. A program on any mount may have
- * looked up the name just before, and its open(2) must still get the old file. ESTALE is not
- * enough: the kernel looks up the name only once more, and the name may be replaced again by then.
+ * Keeps unlinked files open for a short grace period. An application on any mount may have looked
+ * up the name just before the removal, and its open(2) must still get the old file. Returning
+ * ESTALE is not enough, because the kernel retries the lookup only once, and the name may have been
+ * replaced again by then.
  *
- * <p>A file is always kept when another one takes its name. A removed file is kept when another
- * mount may have seen it, or when an open(2) has just come too late: the name may be created again.
+ * <p>A file is always kept when another file takes its name. A removed file is kept when another
+ * mount may have seen it, or when an open(2) has recently come too late, because the name may be
+ * created again.
  *
- * <p>A file whose last name this mount has removed stays beyond that moment for as long as the
- * kernel uses it, because a bind mount or an O_PATH descriptor has no handle that would keep it.
- * Guarded by itself.
+ * <p>If this mount removed a file's last link, the file is kept beyond the grace period for as long
+ * as the kernel uses it, because a bind mount or an O_PATH descriptor has no handle that would keep
+ * it. Guarded by this object's monitor.
  */
 public final class UnlinkGrace {
     private static final Logger LOG = LoggerFactory.getLogger(UnlinkGrace.class);
 
     /**
-     * Far longer than the time from a lookup to its open(2). Shorter than dirty bytes wait, so the
-     * bytes of a file that is removed at once are never sent.
+     * The grace period. It is far longer than the time from a lookup to its open(2). It is shorter
+     * than the write-back delay, so that the data of a file that is removed at once is never sent.
      */
     private static final long KEPT_NS = 3_000_000_000L;
 
-    /** Files in one request to pin or unpin; the server takes 1,024 commands. */
+    /** Maximum number of files in one pin or unpin request. The server accepts 1,024 commands. */
     static final int BATCH_MAX = 512;
 
     private record Kept(InodeId inode, long untilNs) {}
@@ -46,10 +48,12 @@ public final class UnlinkGrace {
     private final KernelCache kernel;
     private final ArrayDeque<Kept> kept = new ArrayDeque<>();
 
-    /** Files whose time is over. They are closed when the kernel no longer uses them. */
+    /**
+     * Files whose grace period has expired. They are closed when the kernel no longer uses them.
+     */
     private final Queue<InodeId> overdue = new ConcurrentLinkedQueue<>();
 
-    /** Files whose pin may have reached the server behind their unpin. */
+    /** Files whose pin may have reached the server after their unpin. */
     private final Queue<InodeId> overtaken = new ConcurrentLinkedQueue<>();
 
     /** Closed files whose unpin waits for the request in flight. */
@@ -71,7 +75,7 @@ public final class UnlinkGrace {
         missedNs = System.nanoTime();
     }
 
-    /** Whether an open(2) has come too late a moment ago. */
+    /** Returns whether an open(2) has recently arrived after the removal of its file. */
     public boolean hasMissed() {
         return System.nanoTime() - missedNs < KEPT_NS;
     }
@@ -85,9 +89,10 @@ public final class UnlinkGrace {
     }
 
     /**
-     * A pin was sent without the file's lock, and is answered or given up. If the file was closed
-     * meanwhile, its unpin may have overtaken the pin, and is repeated. The same holds for a pin
-     * that unlink, rename or a suspension has made. Takes no lock.
+     * Called when a pin that was sent without the file's lock has received its reply or was
+     * abandoned. If the file was closed in the meantime, its unpin may have overtaken the pin, so
+     * the unpin is repeated. This also applies to pins made by unlink, rename or a suspension.
+     * Takes no lock.
      */
     public void onPinSent(InodeId inode) {
         FileState state = states.ifPresent(inode);
@@ -96,19 +101,25 @@ public final class UnlinkGrace {
         }
     }
 
-    /** This mount has removed the last name of a pinned file. Takes no lock. */
+    /** Records that this mount has removed the last link of a pinned file. Takes no lock. */
     public void onUnnamed(Attributes file) {
         if (states.ifPresent(file.inode()) instanceof FileState state) {
             state.handles.unnamedBytes = file.size();
         }
     }
 
-    /** Closes the files whose time is over. Called about every second. Waits for the server. */
+    /**
+     * Closes the files whose grace period has expired. Called about every second. Waits for the
+     * server.
+     */
     public void closeDue() {
         closeUntil(System.nanoTime(), this::isReferenced);
     }
 
-    /** Closes all files now, because a quota needs their room. Waits for the server. */
+    /**
+     * Closes all files immediately, because their space is needed to stay within a quota. Waits for
+     * the server.
+     */
     public void closeAll() {
         closeUntil(System.nanoTime() + KEPT_NS, _ -> false);
     }
@@ -180,8 +191,9 @@ public final class UnlinkGrace {
     }
 
     /**
-     * The last handles of these files are closed. If the server does not answer, the files are kept
-     * for a moment again. Otherwise their space would be lost until this mount ends.
+     * Unpins files whose last handles have been closed. If the server does not reply, the files get
+     * another grace period, because their space would otherwise not be reclaimed until this mount
+     * terminates.
      */
     private void unpin(List<InodeId> inodes) {
         try {

@@ -1,19 +1,19 @@
 package org.keelfs.client.inode;
 
 /**
- * Changes of an inode that the metadata server does not know.
+ * Pending changes to an inode's attributes, which the metadata server has not yet received.
  *
- * @param size bytes; 0: unchanged
- * @param mtimeNs since 1970; 0: unchanged
- * @param atimeNs since 1970; 0: unchanged
- * @param allocatedDelta new sectors at the nodes that the server has not counted
+ * @param size new size in bytes, or 0 if unchanged
+ * @param mtimeNs new modification time since 1970, or 0 if unchanged
+ * @param atimeNs new access time since 1970, or 0 if unchanged
+ * @param allocatedDelta new sectors at the storage nodes that the server has not counted
  * @param killSuidGid whether a write cleared setuid and setgid
  */
 public record Unsent(
         long size, long mtimeNs, long atimeNs, long allocatedDelta, boolean killSuidGid) {
     public static final Unsent NOTHING = new Unsent(0, 0, 0, 0, false);
 
-    /** Whether programs have changed the file, and not only read it. */
+    /** Returns whether applications have modified the file rather than only read it. */
     boolean isChange() {
         return size != 0 || mtimeNs != 0 || killSuidGid;
     }

@@ -31,14 +31,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sends size and times of written files to the metadata server, always after their bytes: when the
- * flusher has stored these, at fsync(2), and before the return of a lease. A size never covers
- * bytes that were not stored: these may still be lost, and the file would have zeros for them.
+ * Writes back the size and times of modified files to the metadata server. This happens when the
+ * flusher has stored a file's data, at fsync(2), and before a lease is returned, and always after
+ * the data. A size never covers bytes that have not been stored, because those bytes could still be
+ * lost and would then read as zeros.
  */
 public final class WriteBacks {
     private static final Logger LOG = LoggerFactory.getLogger(WriteBacks.class);
 
-    /** Commands of one submit; the server takes up to 1,024. */
+    /** Maximum number of commands in one submission. The server accepts up to 1,024. */
     private static final int BATCH_MAX = 512;
 
     private final NamespaceWriter writer;
@@ -48,8 +49,8 @@ public final class WriteBacks {
     private final Pins pins;
 
     /**
-     * Only each fifth call of {@link #sendSettled} sends access times. So a file that is read all
-     * the time costs one command in five seconds.
+     * Only every fifth call of {@link #sendSettled} sends access times, so that a file that is read
+     * continuously costs one command every five seconds.
      */
     private static final int ACCESS_CALLS = 5;
 
@@ -58,7 +59,7 @@ public final class WriteBacks {
     private final ConcurrentHashMap.KeySetView<InodeId, Boolean> accessed =
             ConcurrentHashMap.newKeySet();
 
-    /** Access times that are on their way to the server without a WRITE lease. */
+    /** Access times that are in flight to the server without a WRITE lease. */
     private final Map<InodeId, CompletableFuture<Void>> accessUnderWay = new ConcurrentHashMap<>();
 
     private final AtomicInteger calls = new AtomicInteger();
@@ -71,12 +72,12 @@ public final class WriteBacks {
         this.states = states;
     }
 
-    /** Changes of this inode must be sent in the background. */
+    /** Schedules the changes of this inode for background write-back. */
     public void note(InodeId inode) {
         unsent.add(inode);
     }
 
-    /** This inode was read. The server learns this later. */
+    /** Records that this inode was read, so that its access time is sent later. */
     void noteAccess(InodeId inode) {
         accessed.add(inode);
     }
@@ -96,16 +97,16 @@ public final class WriteBacks {
         send(inodes);
     }
 
-    /** Sends the changes of the files that the background has flushed. */
+    /** Sends the changes of the files whose data has been flushed in the background. */
     public void sendStored() {
         sendFlushed(data.takeFlushed());
     }
 
     /**
-     * Marks a closed file as gone if the server says so, and returns whether it did. No program can
-     * miss the changes of such a file. Takes no lock.
+     * Marks a closed file as deleted if the server's error says so, and returns whether it did. No
+     * application can notice that the changes of such a file are lost. Takes no lock.
      *
-     * @param refusal why they were not stored, or null
+     * @param refusal the error with which the changes were rejected, or null
      */
     public boolean markIfGone(InodeId inode, @Nullable Errno refusal) {
         FileState state = states.ifPresent(inode);
@@ -120,9 +121,9 @@ public final class WriteBacks {
     }
 
     /**
-     * Drops the bytes of a closed file that is gone, and returns whether it did. Another mount may
-     * have removed such a file, and kept it for a moment when the last handle here was closed
-     * ({@link UnlinkGrace}).
+     * Discards the data of a closed file that has been deleted, and returns whether it did. Another
+     * mount may have removed the file and kept it only for a grace period when the last handle on
+     * this mount was closed ({@link UnlinkGrace}).
      */
     private boolean dropIfGone(InodeId inode, @Nullable Errno refusal) {
         if (!markIfGone(inode, refusal)) {
@@ -204,8 +205,8 @@ public final class WriteBacks {
     }
 
     /**
-     * The request that is taking an access time of a locked file to the server, or null. It could
-     * overtake a command that sets the access time.
+     * Returns the request that is carrying the access time of a locked file to the server, or null.
+     * That request could overtake a command that sets the access time.
      */
     public @Nullable CompletableFuture<Void> accessUnderWay(FileState state) {
         return accessUnderWay.get(state.inode);
@@ -225,8 +226,9 @@ public final class WriteBacks {
             InodeId inode, Unsent value, CompletableFuture<Consumer<FileState>> ended) {}
 
     /**
-     * A thread may wait for this batch while it holds the locks of any files. So the sender waits
-     * for no lock from the first file that it takes until it has ended all those waits.
+     * Sends the changes of one batch of files. Another thread may wait for this batch while it
+     * holds the lock of any file. The sender therefore waits for no lock from when it takes the
+     * first file until it has woken all such waiters.
      */
     private void sendBatch(List<InodeId> inodes) {
         List<SentFile> sent = new ArrayList<>();
@@ -246,7 +248,7 @@ public final class WriteBacks {
             sent.forEach(file -> file.ended.complete(state -> putBack(state, file.value)));
             LockOrder.onReleased(WaitRank.WRITE_BACK, 0);
         }
-        sent.forEach(file -> access.lock(file.inode).close()); // Locking enters the outcome.
+        sent.forEach(file -> access.lock(file.inode).close()); // Locking applies the outcome.
     }
 
     private void queueOrAdd(InodeId inode, List<SentFile> sent) {
@@ -270,7 +272,7 @@ public final class WriteBacks {
     }
 
     /**
-     * Queues the unsent changes behind all earlier commands, if the mount's lease allows it. The
+     * Queues the pending changes after all earlier commands, if the mount's lease allows it. The
      * caller has locked the state.
      *
      * @param sizeMax see {@link OwnedFile#take}
@@ -354,7 +356,10 @@ public final class WriteBacks {
                 });
     }
 
-    /** The server may have deleted a file before this mount learns of it. */
+    /**
+     * Runs a step, and ignores its failure if the file is closed and deleted. The server may delete
+     * a file before this mount learns of it.
+     */
     private void unlessGone(InodeId inode, Runnable step) {
         try {
             step.run();
@@ -378,8 +383,9 @@ public final class WriteBacks {
     }
 
     /**
-     * Prepares the truncation of a locked file. The server needs the old size to drop the chunks
-     * behind the new one. Only bytes that stay are stored first: a truncation makes room.
+     * Prepares the truncation of a locked file by sending its pending changes, because the server
+     * needs the old size to drop the chunks beyond the new one. Dirty data is flushed first only if
+     * it survives the truncation, since a truncation is meant to free space.
      */
     public void sendBeforeResize(FileState state, long newSize) {
         long stored = data.storedSize(state.inode);
@@ -391,11 +397,12 @@ public final class WriteBacks {
     }
 
     /**
-     * Makes a locked file longer by a command that the server checks against the quotas. This is
-     * for growth that is too large for the mount to decide.
+     * Extends a locked file with a command that the server checks against the quotas. Used for
+     * growth that is too large for the mount to approve by itself.
      *
      * @param nowNs the new modification time
-     * @throws FsException EDQUOT; or the error that the program has already got during the wait
+     * @throws FsException EDQUOT, or the error that was already returned to the application during
+     *     the wait
      */
     public void extend(Call call, FileState state, long size, long nowNs) {
         call.beforeWait(WaitRank.SERVER);
@@ -437,7 +444,10 @@ public final class WriteBacks {
         }
     }
 
-    /** Whether nothing of a locked file is left to send. */
+    /**
+     * Tries to queue all pending changes of a locked file, and returns whether nothing is left to
+     * send.
+     */
     private boolean tryQueueAll(FileState state) {
         if (state.ownedOrNull() == null) {
             return true;
@@ -447,8 +457,9 @@ public final class WriteBacks {
     }
 
     /**
-     * Stores the bytes of a file, and sends its size before all later commands. Throws when the
-     * bytes are not stored. Throws once when earlier bytes were lost and no fsync(2) has said so.
+     * Stores the data of a file, and sends its size ahead of all later commands. Throws if the data
+     * cannot be stored. Also throws once if earlier data was lost and no fsync(2) has reported the
+     * loss.
      */
     public void storeWhole(Call call, InodeId inode) {
         if (data.isDirty(inode)) {

@@ -13,7 +13,10 @@ public final class WriteErrors {
     /** Number of errors that some fsync(2) has reported. */
     private int told;
 
-    /** Number of errors at the last sync of any user, and at that of the mount's owner. */
+    /**
+     * The error count at the last syncfs(2) by another user (index 0) and by the mount's owner
+     * (index 1).
+     */
     private final int[] toldToSync = new int[2];
 
     private @Nullable Errno last;
@@ -28,7 +31,7 @@ public final class WriteErrors {
         return toldCount == count ? null : last;
     }
 
-    /** A handle reports all errors so far. Returns their number. */
+    /** Marks all errors so far as reported by a handle, and returns their number. */
     public synchronized int tell() {
         told = count;
         return count;
@@ -43,7 +46,8 @@ public final class WriteErrors {
     }
 
     /**
-     * Number of errors that a new handle counts as reported: those that some handle has reported.
+     * Returns the number of errors that a new handle treats as already reported, namely those that
+     * any handle has reported.
      */
     public synchronized int toldBefore() {
         return told;

@@ -11,12 +11,13 @@ import org.keelfs.client.api.Job;
 import org.keelfs.client.job.ProcessTable.ProcessStatus;
 
 /**
- * Finds the job of a process. A job and its ancestors are looked up at the job's first call,
- * because a short program such as mkdir(1) has ended by the time its change turns out to be lost. A
- * job is forgotten soon after its last process ends, since Linux reuses session IDs. Thread-safe.
+ * Maps a process to its job, that is, its POSIX session. A job and its ancestors are looked up at
+ * the job's first call, because a short-lived program such as mkdir(1) has exited by the time its
+ * change turns out to be lost. A job is forgotten soon after its last process exits, since Linux
+ * reuses session IDs. Thread-safe.
  */
 final class JobTable {
-    /** Ends a walk up a process tree that changes while it is read. */
+    /** Bounds the walk up the process tree, which may change while it is being read. */
     private static final int ANCESTORS_MAX = 256;
 
     private static final int INIT = 1;
@@ -25,7 +26,7 @@ final class JobTable {
     static final class LiveJob {
         final Job job;
 
-        /** The session leader, or the first process seen if the leader had ended by then. */
+        /** The session leader, or the first process seen if the leader had already exited. */
         final @Nullable ProcessStatus leader;
 
         /** A process of the job. As long as it runs, the process table need not be searched. */
@@ -115,7 +116,7 @@ final class JobTable {
         return known != null && known.job.equals(job) ? known : null;
     }
 
-    /** Forgets the jobs for which this call and the last one have found no process. */
+    /** Forgets the jobs in which neither this sweep nor the previous one found a process. */
     void sweep() {
         startedBy.keySet().removeIf(process -> processes.sessionOf(process) == 0);
         List<Integer> unsure = new ArrayList<>();
@@ -149,7 +150,10 @@ final class JobTable {
         return missedBefore ? null : live;
     }
 
-    /** A zombie keeps its session ID reserved, but should not keep a stop in the list. */
+    /**
+     * Returns whether a process belongs to the job. A zombie keeps its session ID reserved, but
+     * should not keep a stopped job listed.
+     */
     private boolean isMember(int process, int session, LiveJob live) {
         return processes.sessionOf(process) == session
                 && (!live.job.isStopped()

@@ -19,11 +19,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Decides which callers of a mount may change something (rule 3 of docs/design/suspension.md).
+ * Decides which callers may modify the file system, so that a job (the processes of one POSIX
+ * session) does not carry on after it has lost a change or a lock (rule 3 of
+ * docs/design/suspension.md). The changes of a stopped job fail with EIO.
  *
  * <p>A job that has lost a command is stopped until it has no process left, or until it is
- * released. A job that has lost a lock is stopped until the lock's handle is closed, which a
- * descendant may have inherited. A process that has only lost dirty data gets one error.
+ * released. A job that has lost a lock is stopped until the lock's handle, which a descendant may
+ * have inherited, is closed. A process that has only lost dirty data gets a single error.
  * Thread-safe; no method waits for a server.
  */
 public final class Jobs {
@@ -58,7 +60,9 @@ public final class Jobs {
     private volatile Consumer<Job> beforeStopEnds = _ -> {};
 
     /**
-     * @param mountPoint the directory that the log names in the command to release a job
+     * Creates the job registry of a mount.
+     *
+     * @param mountPoint the directory to show in the logged command for releasing a job
      */
     public Jobs(ProcessTable processes, String mountPoint) {
         this.processes = processes;
@@ -148,10 +152,10 @@ public final class Jobs {
     }
 
     /**
-     * A process closes its descriptor of a handle that keeps its lock, so another process has
-     * inherited the handle. A program that takes a lock and then becomes a daemon does that when
-     * its first process exits. The daemon is about to lose its parent, but must stop with the
-     * lock's job.
+     * Called when a process closes its descriptor but the handle keeps its lock, which means that
+     * another process has inherited the handle. This happens when a program takes a lock,
+     * daemonizes, and its first process exits. The daemon is about to lose its parent, but must
+     * still be stopped together with the lock's job.
      */
     public void onLockInherited(Call call) {
         table.noteChildren(call.pid());
@@ -185,11 +189,11 @@ public final class Jobs {
     }
 
     /**
-     * Ends the stop of a job on request. Root may release any job, and other users the jobs that
-     * they lead or belong to.
+     * Releases a stopped job on request. Root may release any job, and other users may release the
+     * jobs that they lead or belong to.
      *
-     * @param id the session ID; 0 for the job of the asking thread
-     * @param uid of the user that asks
+     * @param id the session ID, or 0 for the job of the requesting thread
+     * @param uid the requesting user
      * @return the job that was released
      * @throws FsException ENOENT if no such job is stopped, EPERM if it is another user's
      */
@@ -207,7 +211,10 @@ public final class Jobs {
         return released;
     }
 
-    /** The stopped jobs that this user may release, and those that stop the asking thread. */
+    /**
+     * Returns the stopped jobs that this user may release, and those that cause the requesting
+     * thread to be stopped.
+     */
     public synchronized List<StoppedJob> stopped(int uid, int thread) {
         Job own = table.of(thread);
         return stops.keySet().stream()

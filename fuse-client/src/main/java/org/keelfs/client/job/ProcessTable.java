@@ -5,7 +5,7 @@ import org.jspecify.annotations.Nullable;
 
 /** The processes of this host, as far as the mount's PID namespace shows them. Thread-safe. */
 public interface ProcessTable {
-    /** Shows no process. */
+    /** An empty process table. */
     ProcessTable NONE =
             new ProcessTable() {
                 @Override
@@ -40,12 +40,12 @@ public interface ProcessTable {
     record ProcessStatus(int pid, int parent, int uid, String program) {}
 
     /**
-     * The session ID of a process or thread; 0 if it has ended, or if the session began outside of
-     * this PID namespace. Fast enough to be called for every write.
+     * Returns the session ID of a process or thread, or 0 if it has exited or if the session began
+     * outside this PID namespace. Fast enough to be called for every write.
      */
     int sessionOf(int thread);
 
-    /** The process of a thread, or null if it has ended or cannot be inspected. */
+    /** Returns the process of a thread, or null if it has exited or cannot be inspected. */
     @Nullable ProcessStatus status(int thread);
 
     /** The IDs of the processes that a thread has started, and that are still its children. */

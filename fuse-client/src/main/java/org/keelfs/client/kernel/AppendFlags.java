@@ -22,8 +22,8 @@ public final class AppendFlags {
     private volatile BooleanSupplier isInspected = () -> false;
 
     /**
-     * Returns the open flags of a write, with O_APPEND as the program has asked for it. The caller
-     * must not use a lease.
+     * Returns the open flags of a write, with O_APPEND set as the application requested it. The
+     * caller must not be using a lease.
      *
      * @param isAtEnd whether the write's offset is known to be the size of the file, or the size
      *     that the kernel assumes

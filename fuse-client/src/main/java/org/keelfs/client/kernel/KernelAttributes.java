@@ -13,25 +13,28 @@ import org.keelfs.model.Attributes;
  * Tracks whether the kernel's copy of an open file's attributes is current (docs/decisions/0024).
  * Thread-safe.
  *
- * <p>The kernel discards a reply to GETATTR that has crossed an invalidation or another reply, and
- * keeps the attributes that it had. This class both guards against that rule and uses it:
+ * <p>The kernel discards a GETATTR reply that has raced with an invalidation or another reply, and
+ * keeps the attributes that it had. This class both guards against that rule and exploits it.
  *
- * <ul>
- *   <li>lseek(2) and cached reads would use an old size. So after another mount may have changed
- *       the file, the first such call waits until the kernel has accepted a reply.
- *   <li>A reply with a new modification time makes the kernel drop all pages of the file. If that
- *       happens during a cached append, a reader can get zeros in place of the appended bytes. So
- *       while the kernel is known to need nothing from these replies, they are made void.
- * </ul>
+ * <p>It guards against it because lseek(2) and cached reads would use a stale size. After another
+ * mount may have changed the file, the first such call therefore waits until the kernel has
+ * accepted a reply.
+ *
+ * <p>It exploits it because a reply with a new modification time makes the kernel drop all pages of
+ * the file. If that happens during a cached append, a reader can get zeros in place of the appended
+ * bytes. So as long as the kernel is known to need nothing from these replies, it is made to
+ * discard them.
  */
 public final class KernelAttributes {
-    /** A file counts as growing for this long after a cached write has extended it. */
+    /** A file is considered to be growing for this long after a cached write has extended it. */
     private static final long GROWING_NS = 1_000_000_000;
 
     /**
-     * @param isUnchanged whether no other mount can have changed the file since
-     * @param verified the attributes at the time when the kernel was seen to have them; null if it
-     *     only most likely has them
+     * What is known about the kernel's copy of the attributes.
+     *
+     * @param isUnchanged whether no other mount can have changed the file since the kernel got them
+     * @param verified the attributes at the time when the kernel was confirmed to have them, or
+     *     null if it probably has them but that was not confirmed
      */
     private record KernelView(BooleanSupplier isUnchanged, @Nullable Attributes verified) {
         /** Each call gives a new instance, so that a refresh in progress notices it. */
@@ -48,8 +51,10 @@ public final class KernelAttributes {
     }
 
     /**
+     * A write through the page cache that extends the file.
+     *
      * @param end the size of the file after the write
-     * @param isApplied tells whether the kernel has raised its own size to that
+     * @param isApplied tells whether the kernel has raised its own size to {@code end}
      */
     private record CachedAppend(long end, long atNs, int thread, BooleanSupplier isApplied) {}
 
@@ -60,13 +65,15 @@ public final class KernelAttributes {
     private volatile @Nullable Attributes lastReply;
 
     /**
-     * Where the last write on this mount has ended by the kernel's count, which misses the appends
-     * of other hosts. -1 unless that write was an append.
+     * The end offset of the last write on this mount as the kernel computed it, which ignores the
+     * appends of other hosts. The value is -1 unless that write was an append.
      */
     public volatile long appendEnd = -1;
 
     /**
-     * @param pages of the same file
+     * Creates the tracker for one file.
+     *
+     * @param pages the page cache state of that file
      */
     public KernelAttributes(KernelPages pages) {
         this.pages = pages;
@@ -123,8 +130,9 @@ public final class KernelAttributes {
         boolean mayRefresh = forSize && call.pid() != 0;
         KernelView known = view.get();
         if (mayRefresh && !known.isUnchanged.getAsBoolean()) {
-            // The kernel will discard this reply after the refresh. So it repeats the reply to the
-            // refresh, because reading the attributes again could recall the lease a second time.
+            // The kernel will discard this reply after the refresh. It therefore repeats the
+            // attributes of the refresh, because reading them again could recall the lease a
+            // second time.
             call.beforeWait(WaitRank.OTHER_MOUNT);
             BooleanSupplier isUnchanged = watchLease.get();
             lastReply = null;

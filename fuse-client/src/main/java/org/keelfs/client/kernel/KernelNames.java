@@ -20,46 +20,51 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
 /**
- * Names that the kernel may use without asking, by directory, and how they expire. Thread-safe.
+ * Tracks the directory entries that the kernel has cached and may use without a lookup, and expires
+ * them when the directory's lease is lost. Thread-safe.
  *
- * <p>The kernel must expire a name, not drop it, because mounts below a dropped name would go too.
- * But to expire a name the kernel waits for the directory's lock. A call may have this lock and
- * wait for the server, which waits for the recall of the lease. So a recall only drops the
- * directory's attributes, which never waits. The kernel asks for them before it uses a path through
- * the directory. The kernel gets the answer after all names have expired.
+ * <p>An entry must be expired rather than dropped, because dropping it would also detach the mounts
+ * below it. To expire an entry, however, the kernel waits for the directory's lock, and a system
+ * call may hold that lock while it waits for the server, which in turn waits for the recall of the
+ * lease. A recall therefore only invalidates the directory's attributes, which never blocks. The
+ * kernel requests them before it resolves a path through the directory, and the reply is delayed
+ * until all entries have expired.
  */
 public final class KernelNames {
-    /** Names of all directories, some 100 bytes each. Further names are looked up each time. */
+    /**
+     * Maximum number of tracked entries in all directories, at about 100 bytes each. Further
+     * entries are looked up each time.
+     */
     static final int NAMES_MAX = 250_000;
 
     /**
-     * For this long after a directory's names have expired, the kernel looks up each name: other
-     * mounts work in the directory.
+     * For this long after a directory's entries have expired, the kernel must look up each name,
+     * because other mounts are working in the directory.
      */
     static final long QUIET_NS = 1_000_000_000L;
 
     /**
-     * The answer to a lookup may take this long to reach its program. Such an answer would make an
-     * expired name valid again.
+     * The reply to a lookup may take this long to reach the calling process. A reply that arrived
+     * after the expiry would make the entry valid again.
      */
     static final long ON_ITS_WAY_NS = 10_000_000;
 
     /**
-     * On a busy host it may take longer. So names that were told shortly before expire again after
-     * these pauses. Files that were removed or replaced do not depend on that ({@link
-     * LatestLookups}).
+     * Delays after which recently returned entries are expired again, because a lookup reply may
+     * take longer than {@link #ON_ITS_WAY_NS} on a busy host. Files that were removed or replaced
+     * do not depend on this ({@link LatestLookups}).
      */
     private static final long[] AGAIN_NS = {50_000_000, 200_000_000, 1_000_000_000};
 
-    /** Names without a pause of this length between them count as told shortly before. */
+    /** Entries are considered recently returned if no gap of this length lies between them. */
     private static final long SHORTLY_NS = 1_000_000_000L;
 
     private static final int AGAIN_NAMES_MAX = 1_000;
 
-    /** Pause between two checks for a call that keeps the names from expiring. */
+    /** Interval between checks for a system call that keeps the entries from expiring. */
     private static final long POLL_INTERVAL_MS = 50;
 
-    /** Names of one directory that the kernel may have. Guarded by itself. */
+    /** The entries of one directory that the kernel may have cached. Guarded by its own monitor. */
     private static final class Directory {
         private Set<Name> names = new HashSet<>();
         private final Set<Name> toldLately = new HashSet<>();
@@ -79,8 +84,10 @@ public final class KernelNames {
     private final KernelCache kernel;
 
     /**
-     * @param coveredNs how long a lease covers a directory's names; 0 without a lease
-     * @param waiters runs each task on its own thread, because a task waits for calls
+     * Creates an empty tracker.
+     *
+     * @param coveredNs how long a lease covers a directory's entries, or 0 without a lease
+     * @param waiters runs each task on its own thread, because a task waits for system calls
      */
     public KernelNames(ToLongFunction<InodeId> coveredNs, Executor waiters, KernelCache kernel) {
         this.coveredNs = coveredNs;
@@ -88,14 +95,17 @@ public final class KernelNames {
         this.kernel = kernel;
     }
 
-    /** The kernel learns a name, or its absence. Returns for how many nanoseconds it is valid. */
+    /**
+     * Records that the kernel is being told of a directory entry, or of its absence. Returns for
+     * how many nanoseconds the kernel may cache it.
+     */
     public long tell(InodeId directory, Name name) {
         long validNs = coveredNs.applyAsLong(directory);
         if (validNs <= 0) {
             return 0;
         }
-        // Note the name first, then check the lease again. So a recall finds the name, or this
-        // check finds the recall.
+        // Record the name first and then check the lease again, so that either a recall finds the
+        // name or this check finds the recall.
         boolean noted = note(directory, name, validNs, false);
         return noted && coveredNs.applyAsLong(directory) > 0 ? validNs : 0;
     }
@@ -148,13 +158,19 @@ public final class KernelNames {
         }
     }
 
-    /** Whether the kernel may keep the directory's attributes, and so use its names. */
+    /**
+     * Returns whether the kernel may cache the directory's attributes, and therefore use its cached
+     * entries.
+     */
     public boolean areUsable(InodeId directory) {
         Directory told = directories.get(directory);
         return told == null || !isExpiring(told);
     }
 
-    /** {@link KernelCache#repeatsAfterStale}. */
+    /**
+     * Returns whether the kernel would retry this call after ESTALE ({@link
+     * KernelCache#repeatsAfterStale}).
+     */
     public boolean mayAskToRepeat(Call call) {
         return kernel.repeatsAfterStale(call.pid());
     }
@@ -166,8 +182,8 @@ public final class KernelNames {
     }
 
     /**
-     * No lease covers the inode any more, and the kernel has dropped its attributes. Makes all
-     * names of the directory expire. Never waits.
+     * Expires all cached entries of a directory, after its lease is gone and the kernel has dropped
+     * its attributes. Never waits.
      */
     public void takeBack(InodeId inode) {
         Directory told = directories.get(inode);
@@ -213,7 +229,7 @@ public final class KernelNames {
                     now = System.nanoTime();
                 }
             } catch (InterruptedException e) {
-                Thread.currentThread().interrupt(); // The mount ends.
+                Thread.currentThread().interrupt(); // The mount is shutting down.
             }
             Set<Name> names = told.names;
             told.names = new HashSet<>();
@@ -228,15 +244,15 @@ public final class KernelNames {
     }
 
     /**
-     * Waits until all names have expired that the kernel must not use any more.
+     * Waits until all entries of the directory that the kernel must no longer use have expired.
      *
-     * <p>mkdir(2) and similar calls lock the directory, and then ask for its attributes again if
-     * these were dropped. The names cannot expire before this answer. So the answer is ESTALE: the
-     * kernel then releases the lock and repeats the call. This attempt asks for each name, also for
-     * those that have not expired (LOOKUP_REVAL of fs/namei.c). So it need not wait, even if the
-     * names are expiring once more by then. A second ESTALE would reach the program. A call that
-     * the kernel never repeats, such as fchmod(2), uses no name of the directory, and does not wait
-     * either.
+     * <p>mkdir(2) and similar calls lock the directory, and then request its attributes again if
+     * these were invalidated. The entries cannot expire until that request has its reply, so the
+     * reply is ESTALE, which makes the kernel release the lock and retry the call. The retry looks
+     * up each name, including those that have not expired (LOOKUP_REVAL in fs/namei.c), so it need
+     * not wait even if the entries are expiring again by then. A second ESTALE would reach the
+     * application. A call that the kernel never retries, such as fchmod(2), uses no entry of the
+     * directory and does not wait either.
      */
     public void awaitExpired(Call call, InodeId directory) {
         Directory told = directories.get(directory);
@@ -266,7 +282,7 @@ public final class KernelNames {
         }
     }
 
-    /** Removes entries whose time is over. Called about every second. */
+    /** Forgets the directories whose cached entries have timed out. Called about every second. */
     public void sweep() {
         long now = System.nanoTime();
         for (var e : directories.entrySet()) {

@@ -9,40 +9,50 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.client.api.Call;
 
 /**
- * Prevents the kernel's pages of a file from undoing writes that go past them.
+ * Prevents a file's pages in the kernel's page cache from undoing writes that bypass the cache.
  *
- * <p>A handle without a cache writes directly, while another program may have mapped the file. The
- * kernel drops its pages before it sends the write. A page that is filled between these two steps
- * has the old bytes, and a later store into the page writes them all back. On Linux this happens
- * only with mmap(2) beside O_DIRECT. Here it would also happen to write(2) on a file that several
- * mounts use. So this mount drops the pages once more, and writes only if no page was filled since.
+ * <p>An uncached handle writes directly, while another application may have mapped the file. The
+ * kernel drops its pages before it sends the write, but a page that is filled between these two
+ * steps contains the old bytes, and a later store into that page writes them all back. On Linux
+ * this normally happens only when mmap(2) is mixed with O_DIRECT. In Keelfs it would also affect
+ * write(2) on a file that several mounts use. The mount therefore drops the pages once more, and
+ * writes only if no page has been filled since.
  *
- * <p>Both sides use a lease while they are here, and never wait for a thread that waits for this
- * lease.
+ * <p>Both fills and writes use a lease while they hold this object's lock, and never wait for a
+ * thread that waits for that lease.
  */
 public final class KernelPages {
-    /** Time limit for dropping pages that a program keeps using. Then the write goes on. */
+    /**
+     * Time limit for repeatedly dropping pages that an application keeps using. After it, the write
+     * proceeds anyway.
+     */
     public static final long ROUNDS_NS = 1_000_000_000L;
 
-    /** Read lock: pages are being filled. Write lock: bytes change past the pages. */
+    /**
+     * Held for reading while pages are being filled, and for writing while a write bypasses the
+     * page cache.
+     */
     private final StampedLock lock = new StampedLock();
 
     private final AtomicLong fills = new AtomicLong();
 
-    /** {@link #fills} at the end of the last write past the pages; -1 before the first. */
+    /**
+     * The value of {@link #fills} at the end of the last write that bypassed the page cache, or -1
+     * before the first.
+     */
     private volatile long fillsAtWrite = -1;
 
-    /** Handles through which the kernel may keep pages. */
+    /** Number of handles through which the kernel may cache pages. */
     private volatile int cachedHandles;
 
-    /** Handles for writing past the pages. */
+    /** Number of writable handles that bypass the page cache. */
     private volatile int directWriters;
 
     private volatile boolean mapped;
 
     /**
-     * Whether the kernel has written a mapped page back since the file was opened. It then keeps no
-     * attributes: an older answer to GETATTR could overtake the end of a write-back.
+     * Whether the kernel has written back a mapped page since the file was opened. If so, it must
+     * not cache attributes, because an older GETATTR reply could overtake the end of a write-back.
      */
     public volatile boolean wereWrittenBack;
 
@@ -67,7 +77,10 @@ public final class KernelPages {
         truncation.set(isApplied);
     }
 
-    /** A handle is opened; {@code cached}: the kernel may keep pages that go through it. */
+    /**
+     * Counts a newly opened handle. If {@code cached} is true, the kernel may cache the pages that
+     * it reads or writes through the handle.
+     */
     public void onOpen(boolean writable, boolean cached) {
         count(writable, cached, 1);
     }
@@ -89,16 +102,19 @@ public final class KernelPages {
     }
 
     /**
-     * Whether some handle writes past the pages. The kernel should then cache nothing for a new
-     * reader. Otherwise a write could raise the size after a page was filled, and before a program
-     * copies the page. The program would see zeros in place of the new bytes (filemap_read in
-     * mm/filemap.c).
+     * Returns whether any writable handle bypasses the page cache. The kernel should then cache
+     * nothing for a new reader. Otherwise a write could raise the size after a page was filled but
+     * before an application copies it, and the application would see zeros in place of the new
+     * bytes (filemap_read in mm/filemap.c).
      */
     public boolean areWrittenPast() {
         return directWriters > 0;
     }
 
-    /** A page was filled although no handle is cached, so a program has mapped the file. */
+    /**
+     * Records that an application has mapped the file, which is inferred from a page being filled
+     * although no handle is cached.
+     */
     public void onMapped() {
         mapped = true;
     }
@@ -123,15 +139,15 @@ public final class KernelPages {
     }
 
     /**
-     * Whether no page was filled since the last write past the pages. An append then need not drop
-     * them again. The append has the inode's lock in the kernel, so the kernel has dropped its
-     * pages for this append after that write had ended.
+     * Returns whether no page has been filled since the last write that bypassed the page cache. An
+     * append then need not drop the pages again: it holds the kernel's inode lock, so the kernel
+     * dropped its pages for this append after that write had finished.
      */
     public boolean areDroppedByAppend() {
         return fills.get() == fillsAtWrite;
     }
 
-    /** Returns the stamp for {@link #endFill}. */
+    /** Begins a fill of the page cache, and returns the lock stamp for {@link #endFill}. */
     public long beginFill(Call call) {
         long stamp = lock.tryReadLock();
         if (stamp == 0) {
@@ -147,11 +163,12 @@ public final class KernelPages {
     }
 
     /**
-     * No page is filled until {@link #endWrite}.
+     * Begins a write that bypasses the page cache. No page is filled until {@link #endWrite}.
      *
-     * @param asOf number of fills before the pages were dropped; negative: write in any case
-     * @return the stamp for {@link #endWrite}; 0 when more pages were filled since, and nothing has
-     *     begun
+     * @param asOf the number of fills before the pages were dropped, or a negative number to write
+     *     in any case
+     * @return the lock stamp for {@link #endWrite}, or 0 if more pages have been filled since, in
+     *     which case the write has not begun
      */
     public long beginWrite(Call call, long asOf) {
         long stamp = lock.tryWriteLock();

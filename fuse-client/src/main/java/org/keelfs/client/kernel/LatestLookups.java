@@ -10,28 +10,33 @@ import org.keelfs.client.lease.KernelCache;
 import org.keelfs.model.InodeId;
 
 /**
- * The last lookup of each thread of a program. Only the thread whose last lookup has found a file
- * may use the file after it has lost its name, unless the file is open here. Other threads get
- * ESTALE. Thread-safe.
+ * Remembers the last lookup of each application thread, in order to detect stale directory entries
+ * in the kernel. Unless an unlinked file is open on this mount, only a thread whose last lookup
+ * found it may still use it. Other threads get ESTALE. Thread-safe.
  *
- * <p>ESTALE corrects an old name in the kernel. A thread that waits for a processor may apply the
- * answer to its lookup after the name has expired ({@link KernelNames}). The kernel then uses the
- * name for the full time of that answer, although another mount may have removed or replaced the
- * file. After ESTALE the kernel looks up all names of the path again, and repeats the call
- * (fs/namei.c, retry_estale). The kernel does so only once. So the second attempt must get the file
- * that its lookup has found, even if another mount has replaced the file meanwhile.
+ * <p>A stale entry arises when a thread that is waiting for a CPU applies its lookup reply after
+ * the entry has expired ({@link KernelNames}). The kernel then uses the entry for the full timeout
+ * of that reply, although another mount may have removed or replaced the file. ESTALE corrects
+ * this, because the kernel then looks up every component of the path again and retries the call
+ * (fs/namei.c, retry_estale). It retries only once, so the second attempt must get the file that
+ * its lookup found, even if another mount has replaced the file in the meantime.
  */
 public final class LatestLookups {
     private static final int THREADS_MAX = 16_384;
 
-    /** For each thread the inode, or its complement when the thread has also read attributes. */
+    /**
+     * For each thread, the inode number that it found, or its bitwise complement once the thread
+     * has also read the attributes.
+     */
     private final Map<Integer, AtomicLong> found = BoundedMap.lru(THREADS_MAX);
 
     private final KernelCache kernel;
 
     /**
-     * @param kernel tells whether it would repeat a call. A bind mount has no name to look up
-     *     again, so its second attempt succeeds.
+     * Creates an empty table.
+     *
+     * @param kernel tells whether the kernel would retry a call. A bind mount has no name to look
+     *     up again, so its second attempt succeeds.
      */
     public LatestLookups(KernelCache kernel) {
         this.kernel = kernel;
@@ -52,17 +57,20 @@ public final class LatestLookups {
         return last == inode.value() || last == ~inode.value();
     }
 
-    /** Threads share no slot: the lookup of one would fail the second attempt of another. */
+    /**
+     * Returns the slot of the calling thread. Slots are never shared, because one thread's lookup
+     * would make another thread's retry fail.
+     */
     private synchronized AtomicLong slot(Call call) {
         return found.computeIfAbsent(call.pid(), _ -> new AtomicLong());
     }
 
     /**
-     * The caller asks for attributes.
+     * Checks a request for attributes.
      *
-     * @param unnamed whether the file has no name and is not open here
-     * @throws FsException ESTALE for an unnamed file, unless the caller's last lookup found it, and
-     *     this is the first question since
+     * @param unnamed whether the file has no links and is not open on this mount
+     * @throws FsException ESTALE for such a file, unless the caller's last lookup found it and this
+     *     is the caller's first request since
      */
     public void onAttributes(Call call, InodeId inode, boolean unnamed) {
         long value = inode.value();

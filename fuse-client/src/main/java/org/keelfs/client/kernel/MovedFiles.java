@@ -13,11 +13,13 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
 /**
- * Prevents a rename(2) from succeeding in the kernel alone (docs/decisions/0124). Thread-safe.
+ * Prevents a rename(2) from succeeding in the kernel without ever reaching the file system
+ * (docs/decisions/0124). Thread-safe.
  *
- * <p>The kernel looks up the old name, and then the new one. If another mount makes the same rename
- * in between, both names have the same inode. The kernel then returns 0 and sends no RENAME
- * (vfs_rename in fs/namei.c), so both programs believe that they have moved the file.
+ * <p>The kernel looks up the old name and then the new one. If another mount performs the same
+ * rename in between, both names resolve to the same inode. The kernel then returns 0 and sends no
+ * RENAME (vfs_rename in fs/namei.c), so both applications believe that they have moved the file. To
+ * prevent this, the second lookup returns the file under an alias, a different nodeid.
  */
 public final class MovedFiles {
     /** Marks a second nodeid of a file. No inode number has this bit. */
@@ -26,7 +28,7 @@ public final class MovedFiles {
     /** Inodes with the same remainder share a slot. */
     private static final int SLOTS = 1 << 16;
 
-    /** A name of an inode. */
+    /** A directory entry of an inode, as reported to the kernel. */
     public record ToldName(InodeId inode, InodeId parent, Name name) {}
 
     private final AtomicReferenceArray<@Nullable ToldName> told = new AtomicReferenceArray<>(SLOTS);
@@ -52,7 +54,10 @@ public final class MovedFiles {
         told.set(slot(inode), new ToldName(inode, parent, name));
     }
 
-    /** The name that the kernel has last learnt for the inode; null when it is this or unknown. */
+    /**
+     * Returns the name that was last reported to the kernel for the inode, or null if that is the
+     * given name or is unknown.
+     */
     public @Nullable ToldName otherName(InodeId inode, InodeId parent, Name name) {
         ToldName last = told.get(slot(inode));
         boolean known = last != null && last.inode.equals(inode);
@@ -60,13 +65,13 @@ public final class MovedFiles {
     }
 
     /**
-     * The answer to a lookup that finds an inode whose {@link #otherName} may be gone. A caller in
-     * rename(2) gets a file under a second nodeid, so the kernel sends RENAME. That request has
-     * only names. The kernel keeps nothing of the alias.
+     * Returns the reply to a lookup that found an inode whose {@link #otherName} may be gone. A
+     * caller inside rename(2) gets the file under a second nodeid, so that the kernel sends RENAME,
+     * a request that contains only names. The kernel caches nothing about the alias.
      *
-     * @return null when the ordinary answer is right
-     * @throws FsException ESTALE for a directory, below whose alias the kernel would cache names.
-     *     The kernel repeats the rename.
+     * @return null if the ordinary reply is correct
+     * @throws FsException ESTALE for a directory, because the kernel would cache entries below its
+     *     alias. The kernel then retries the rename.
      */
     public @Nullable Entry answerInRename(Call call, Attributes found, InodeId parent, Name name) {
         InodeId inode = found.inode();
@@ -85,7 +90,10 @@ public final class MovedFiles {
         return new Entry(found.withInode(new InodeId(inode.value() | ALIAS)), 0, 0);
     }
 
-    /** False also when this process may not inspect the caller (proc_pid_syscall(5)). */
+    /**
+     * Returns whether the caller is inside rename(2). Also returns false if this process may not
+     * inspect the caller (proc_pid_syscall(5)).
+     */
     private static boolean isInRename(Call call) {
         call.requireMayBlock();
         return SystemCall.of(call.pid()).isRename();

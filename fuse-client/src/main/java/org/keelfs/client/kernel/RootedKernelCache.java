@@ -12,7 +12,10 @@ import org.keelfs.model.Name;
 /** Translates inode numbers for the kernel's caches: the kernel knows the root as 1. */
 public record RootedKernelCache(KernelCache kernel, UnaryOperator<InodeId> nodeids)
         implements KernelCache {
-    /** Only the root changes its number. */
+    /**
+     * Creates a translation that maps {@code root} to 1 and leaves all other inode numbers
+     * unchanged.
+     */
     public RootedKernelCache(KernelCache kernel, InodeId root) {
         this(kernel, inode -> inode.equals(root) ? InodeId.ROOT : inode);
     }

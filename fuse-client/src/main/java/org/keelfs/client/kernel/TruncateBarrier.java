@@ -25,8 +25,8 @@ import org.keelfs.model.InodeId;
  */
 public final class TruncateBarrier {
     /**
-     * The kernel ends a truncation when the program has taken the answer. That takes up to this
-     * long.
+     * The kernel finishes a truncation when the calling process has received the reply, which takes
+     * up to this long.
      */
     private static final long ON_ITS_WAY_MS = 50;
 
@@ -36,10 +36,13 @@ public final class TruncateBarrier {
     /** When this mount has the attributes, an expected truncation arrives within this time. */
     private static final long ARRIVES_NS = 3_000_000;
 
-    /** The longest wait for a program that has changed the size to get a CPU. */
+    /** Maximum time to wait for a process that has changed the size to be scheduled. */
     private static final long KERNEL_SIZE_TIMEOUT_NS = 1_000_000_000;
 
-    /** The interval between two looks at that program doubles from the first to the second. */
+    /**
+     * The interval at which that process is polled starts at this value and doubles up to {@link
+     * #POLL_MAX_NS}.
+     */
     private static final long POLL_MIN_NS = 50_000;
 
     private static final long POLL_MAX_NS = 2_000_000;
@@ -54,13 +57,18 @@ public final class TruncateBarrier {
     private final Deadlines deadlines;
 
     /**
-     * @param deadlines at which a waiting call gets EIO
+     * Creates a barrier without any truncation in progress.
+     *
+     * @param deadlines determine when a waiting call fails with EIO
      */
     public TruncateBarrier(Deadlines deadlines) {
         this.deadlines = deadlines;
     }
 
-    /** A program opens a file that another mount may have changed, and may truncate it next. */
+    /**
+     * Records that an application is opening a file that another mount may have changed, and may
+     * truncate it next.
+     */
     public void expect(Call call, InodeId inode) {
         var mine = new Truncation(call.pid(), new CompletableFuture<>());
         expected.put(inode, mine);
@@ -85,7 +93,10 @@ public final class TruncateBarrier {
         }
     }
 
-    /** A thread that makes another call has taken the answer to its truncation. Never waits. */
+    /**
+     * Marks the calling thread's truncation as finished, because a thread that makes another call
+     * has received the reply to it. Never waits.
+     */
     public void onCall(Call call, InodeId inode) {
         end(call, expected.get(inode));
         end(call, underWay.get(inode));

@@ -4,9 +4,9 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The use of a lease by the thread that asked for it. The use begins when the grant arrives, so a
- * recall right behind the grant waits for this thread. Without this rule two mounts could pass a
- * lease back and forth and make no progress. Thread-safe.
+ * Reserves the first use of a lease for the thread that requested it. The use begins when the grant
+ * arrives, so a recall that immediately follows the grant waits for this thread. Without this rule
+ * two mounts could pass a lease back and forth and make no progress. Thread-safe.
  */
 public final class AwaitedUse implements AutoCloseable {
     private @Nullable LeaseUse use;
@@ -19,7 +19,10 @@ public final class AwaitedUse implements AutoCloseable {
         }
     }
 
-    /** The use, which the caller must close. Null: no grant came, or it was already recalled. */
+    /**
+     * Returns the use, which the caller must close, or null if no grant arrived or the lease was
+     * already recalled.
+     */
     public synchronized @Nullable LeaseUse take() {
         LeaseUse taken = use;
         use = null;

@@ -6,9 +6,10 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
 /**
- * The caches of the kernel, which recalls empty. An adapter implements this if its kernel caches. A
- * call may wait for requests of the kernel, so it must not run on a thread that reads these
- * requests, nor under a lock that a request may need.
+ * Controls the kernel's caches of pages, attributes and directory entries, which a lease recall
+ * must invalidate. An adapter implements this interface if its kernel caches anything. A method may
+ * wait for requests from the kernel, so it must not be called on a thread that reads those
+ * requests, or under a lock that a request may need.
  */
 public interface KernelCache {
     /**
@@ -35,16 +36,16 @@ public interface KernelCache {
     default void expireNames(InodeId directory, Collection<Name> names) {}
 
     /**
-     * Whether names cannot expire because a call has locked the directory and waits for its
-     * attributes. Never waits.
+     * Returns whether directory entries cannot expire because a system call has locked the
+     * directory and is waiting for its attributes. Never waits.
      */
     default boolean isLockedByAsker(InodeId directory) {
         return false;
     }
 
     /**
-     * Whether the kernel would repeat the present system call of a thread after ESTALE. Otherwise
-     * the program would get this error.
+     * Returns whether the kernel would retry the thread's current system call after ESTALE. If not,
+     * the application would get the error.
      */
     default boolean repeatsAfterStale(int thread) {
         return true;
@@ -78,14 +79,17 @@ public interface KernelCache {
         return false;
     }
 
-    /** Whether programs can map a handle that goes past the cache, with MAP_SHARED (Linux 6.6). */
+    /**
+     * Returns whether applications can map, with MAP_SHARED, a handle that bypasses the page cache
+     * (Linux 6.6).
+     */
     default boolean mapsDirectHandles() {
         return false;
     }
 
     /**
-     * Whether a file without a name is still in use in the kernel, perhaps without a handle: as the
-     * source of a bind mount, or through an O_PATH descriptor. Never waits for a request.
+     * Returns whether an unlinked file is still in use in the kernel, perhaps without a handle: as
+     * the source of a bind mount, or through an O_PATH descriptor. Never waits for a request.
      *
      * @param bytes the size of the file, which limits the cost of a wrong guess
      */

@@ -15,20 +15,21 @@ final class KernelInvalidation {
     private static final Logger LOG = LoggerFactory.getLogger(KernelInvalidation.class);
 
     /**
-     * Time limit for repeated invalidations. The kernel may read a page during an invalidation,
-     * which must then be repeated. One takes some 0.1 ms, so one soon falls between two reads.
+     * Time limit for repeated invalidations. An invalidation must be repeated if the kernel reads a
+     * page during it. Each takes about 0.1 ms, so one soon falls between two reads.
      */
     private static final long ROUNDS_NS = 2_000_000_000L;
 
-    /** Pause before the kernel is told again of an inode that it does not know yet. */
+    /** Delay before an invalidation is retried for an inode that the kernel does not know yet. */
     private static final long AGAIN_NS = 1_000_000;
 
     private KernelInvalidation() {}
 
     /**
-     * Skips files of which the kernel keeps nothing, such as files with a contended lease ({@link
-     * Leases#kernelMayKeepNs}). An invalidation would do harm there: the kernel would ignore the
-     * size in the next answer to GETATTR, and use an old size for lseek(2), appends and reads.
+     * Invalidates what the kernel has cached of an inode. Files of which it caches nothing, such as
+     * those with a contended lease ({@link Leases#kernelMayKeepNs}), are skipped. Invalidating them
+     * would do harm, because the kernel would ignore the size in the next GETATTR reply and use a
+     * stale size for lseek(2), appends and reads.
      */
     static void run(
             KernelCache kernel,
@@ -37,7 +38,8 @@ final class KernelInvalidation {
             LeaseEntry entry,
             LeaseMode keep) {
         long servedBefore = entry.ioWhileRecalled();
-        // The order matters: a closing handle first sets the mark, and then stops counting.
+        // The order matters, because a closing handle first sets kernelMayKeep and only then stops
+        // being counted as open.
         boolean kept = target.mayFillPages(inode) || entry.kernelMayKeep;
         if (keep != LeaseMode.NONE) {
             if (kept) {
@@ -62,8 +64,9 @@ final class KernelInvalidation {
     }
 
     /**
-     * Tries again while an answer to a first LOOKUP may be on its way. The kernel knows the inode
-     * only when the program has taken this answer. It would then keep the old attributes.
+     * Runs an invalidation, and retries it while the reply to a first LOOKUP may be in flight. The
+     * kernel knows the inode only once the calling process has received that reply, and would then
+     * cache the stale attributes.
      *
      * @param invalidation returns whether the kernel knows the inode
      */

@@ -8,7 +8,10 @@ import org.keelfs.model.InodeId;
 
 /** The leases of a mount by inode. Thread-safe. */
 final class LeaseEntries {
-    /** Without eviction or expiry: a lease must be returned, and the server limits their number. */
+    /**
+     * The map has no eviction or expiry, because a lease must be returned explicitly and the server
+     * limits their number.
+     */
     private final Map<InodeId, LeaseEntry> entries =
             Caffeine.newBuilder().<InodeId, LeaseEntry>build().asMap();
 

@@ -18,8 +18,9 @@ import org.keelfs.model.InodeId;
 import org.keelfs.wire.proto.MetadataProto.LeaseGrant;
 
 /**
- * The lease on one inode, with the lock that guards it. The event loop takes this lock too, so no
- * thread may wait for anything else while it holds the lock.
+ * The mount's lease on one inode. It wraps the {@link LeaseHolder} state machine with a lock and a
+ * condition, so that threads can wait for a grant or for the lease's users to finish. The event
+ * loop takes this lock too, so no thread may wait for anything else while it holds the lock.
  */
 final class LeaseEntry implements AutoCloseable {
     /**
@@ -28,19 +29,23 @@ final class LeaseEntry implements AutoCloseable {
      */
     private static final long CONTENDED_NS = 5_000_000_000L;
 
-    /** Pause between attempts to return a lease while the nodes or the server do not answer. */
+    /**
+     * Delay between attempts to return a lease while the storage nodes or the server do not
+     * respond.
+     */
     private static final long RETURN_AGAIN_NS = 500_000_000;
 
-    /** In this time a program takes an answer, also on a busy host. */
+    /** Time within which a process receives a reply, even on a busy host. */
     private static final long ANSWER_NS = 1_000_000_000;
 
     /**
-     * The kernel forgets an inode after the program has taken the answer. The kernel may have sent
-     * this before it asked for the inode again, so an answer may still be on its way for this long.
+     * How long a reply may still be in flight after a FORGET. The kernel forgets an inode only
+     * after the process has received the reply, but it may have sent the FORGET before it looked up
+     * the inode again.
      */
     private static final long ANSWER_AFTER_FORGET_NS = 50_000_000;
 
-    /** A program in a loop comes back within this time. */
+    /** An application in a loop makes its next call within this time. */
     private static final long IDLE_NS = Slice.SHORTEST.idleNs();
 
     private final RankedLock lock = new RankedLock(WaitRank.MONITOR, 0);
@@ -55,12 +60,12 @@ final class LeaseEntry implements AutoCloseable {
     /** Removed from the table. A thread that still has this entry must look the inode up again. */
     boolean forgotten;
 
-    /** A program is expected to use the lease again before this time. */
+    /** An application is expected to use the lease again before this time. */
     private volatile long busyUntilNs = System.nanoTime();
 
     private volatile long contendedNs;
 
-    /** Until then an answer with attributes may be on its way to a program. */
+    /** Until this time, a reply with attributes may be in flight to an application. */
     private volatile long answeringUntilNs = System.nanoTime();
 
     /**
@@ -74,7 +79,7 @@ final class LeaseEntry implements AutoCloseable {
 
     private final AtomicLong gaps = new AtomicLong();
 
-    /** How often a suspension has ended the lease. */
+    /** Number of times that a suspension of the session has broken the lease. */
     final AtomicInteger breaks = new AtomicInteger();
 
     /** Locks this entry, until {@link #close}. */
@@ -97,27 +102,40 @@ final class LeaseEntry implements AutoCloseable {
         }
     }
 
-    /** A number that grows between the end of a lease and the next grant. Takes no lock. */
+    /**
+     * Returns a counter that increases between the loss or return of a lease and the next grant.
+     * Takes no lock.
+     */
     long gaps() {
         return gaps.get();
     }
 
-    /** Whether programs may see state that is cached under {@code needed}. Takes no lock. */
+    /**
+     * Returns whether applications may see state that is cached under {@code needed}. Takes no
+     * lock.
+     */
     boolean covers(LeaseMode needed) {
         return usable.covers(needed);
     }
 
-    /** Whether the kernel may keep cached state. The next recall then empties its caches. */
+    /**
+     * Returns whether the kernel may cache the inode's state. If so, the next recall invalidates
+     * the kernel's caches.
+     */
     boolean tryLetKernelKeep() {
         if (isContended() || !covers(LeaseMode.READ)) {
             return false;
         }
         kernelMayKeep = true;
-        // Check again: a recall first ends the cover, and then looks for the mark.
+        // Check again, because a recall first makes the lease unusable and then reads
+        // kernelMayKeep.
         return tryAnswer();
     }
 
-    /** Whether an answer may tell attributes that the kernel keeps. */
+    /**
+     * Records that a reply is about to be sent, and returns whether the kernel may cache its
+     * attributes.
+     */
     boolean tryAnswer() {
         answeringUntilNs = System.nanoTime() + ANSWER_NS;
         return covers(LeaseMode.READ);
@@ -131,7 +149,7 @@ final class LeaseEntry implements AutoCloseable {
         }
     }
 
-    /** Whether a program may still have to take an answer with attributes. */
+    /** Returns whether a reply with attributes may still be in flight to an application. */
     boolean mayBeAnswering() {
         return System.nanoTime() - answeringUntilNs < 0;
     }
@@ -149,7 +167,10 @@ final class LeaseEntry implements AutoCloseable {
         return kernelIo ? this::endIo : this::endCall;
     }
 
-    /** {@link LeaseHolder#tryLook}. */
+    /**
+     * Starts a brief read of cached state, or returns null if {@link LeaseHolder#tryLook} refuses
+     * it.
+     */
     @Nullable LeaseUse tryLook(LeaseMode needed) {
         return holder.tryLook(needed) ? this::endIo : null;
     }
@@ -175,10 +196,10 @@ final class LeaseEntry implements AutoCloseable {
     }
 
     /**
-     * Waits for a change. The caller has the lock, and other threads get it meanwhile.
+     * Waits for the entry to change. The caller holds the lock, which is released during the wait.
      *
-     * @param leftNs until the deadline of the caller
-     * @param maxNs returns after this time even without a change
+     * @param leftNs time until the caller's deadline
+     * @param maxNs time after which this method returns even without a change
      */
     @SuppressWarnings("WaitNotInLoop") // the loop is the caller's
     void awaitChange(long leftNs, long maxNs, InodeId inode) {
@@ -217,7 +238,7 @@ final class LeaseEntry implements AutoCloseable {
         }
     }
 
-    /** {@link LeaseHolder#endLostReturn}. */
+    /** Calls {@link LeaseHolder#endLostReturn} under the lock, and wakes waiting threads. */
     boolean endLostReturn(long number) {
         try (LeaseEntry _ = lock()) {
             changed.signalAll();
@@ -226,8 +247,8 @@ final class LeaseEntry implements AutoCloseable {
     }
 
     /**
-     * Waits for the end of all calls that use a recalled lease. I/O of the kernel goes on. Returns
-     * false when the lease was lost meanwhile.
+     * Waits until all calls that use a recalled lease have finished. Kernel I/O may continue.
+     * Returns false if the lease was lost in the meantime.
      */
     boolean awaitEndOfCalls(long number) {
         try (LeaseEntry _ = lock()) {
@@ -238,17 +259,21 @@ final class LeaseEntry implements AutoCloseable {
         }
     }
 
-    /** A program will most likely use the lease again within this time. Takes no lock. */
+    /**
+     * Records that an application will probably use the lease again within this time. Takes no
+     * lock.
+     */
     void expectUse(long withinNs) {
         busyUntilNs = System.nanoTime() + withinNs;
     }
 
     /**
-     * {@link LeaseHolder#onRecall}. A busy writer may go on for a moment, if the lease goes from
-     * writer to writer: a move of the lease costs as much as a hundred small changes. Between a
-     * reader and a writer, only an earned slice counts.
+     * Passes a recall to {@link LeaseHolder#onRecall}. If the lease passes from one writer to
+     * another, a busy writer may keep it a little longer, because a transfer costs as much as a
+     * hundred small changes. Between a reader and a writer, the lease is kept only if {@code
+     * earned} allows it.
      *
-     * @param earned {@link TimeSlices#earned}
+     * @param earned the result of {@link TimeSlices#earned}
      */
     boolean onRecall(long generation, LeaseMode keep, @Nullable Slice earned) {
         boolean begins = holder.onRecall(generation, keep);
@@ -286,8 +311,8 @@ final class LeaseEntry implements AutoCloseable {
     }
 
     /**
-     * Accepts no new use, and waits for the last user. Returns false when the lease was lost
-     * meanwhile.
+     * Refuses new uses of the lease, and waits for the last user to finish. Returns false if the
+     * lease was lost in the meantime.
      */
     boolean closeAndAwaitUsers(long number) {
         try (LeaseEntry _ = lock()) {
@@ -310,8 +335,8 @@ final class LeaseEntry implements AutoCloseable {
     }
 
     /**
-     * Pauses before the next attempt to return the lease. Returns false when the lease was lost, or
-     * the mount ends.
+     * Pauses before the next attempt to return the lease. Returns false if the lease was lost or
+     * the mount is shutting down.
      */
     boolean awaitNextReturn(long number) {
         try (LeaseEntry _ = lock()) {
@@ -341,9 +366,9 @@ final class LeaseEntry implements AutoCloseable {
     }
 
     /**
-     * The server answered a return.
+     * Applies the server's reply to a return.
      *
-     * @param onReadKept runs before the next use, if READ stays
+     * @param onReadKept runs before the next use if the mount keeps a READ lease
      * @return whether the lease was still being returned
      */
     boolean onReturned(long generation, LeaseGrant left, Runnable onReadKept) {

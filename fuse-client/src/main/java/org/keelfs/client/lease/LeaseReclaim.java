@@ -24,8 +24,9 @@ import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
 /**
- * Reclaims the mount's leases from a restarted server, while all other mounts wait. Only a refusal
- * ends a lease: without an answer the mount keeps the lease, and reclaims it again.
+ * Reclaims the mount's leases from a restarted metadata server, while all other mounts wait. A
+ * lease is lost only if the server refuses it. If there is no reply, the mount keeps the lease and
+ * reclaims it again.
  */
 final class LeaseReclaim {
     private static final Logger LOG = LoggerFactory.getLogger(LeaseReclaim.class);
@@ -70,10 +71,11 @@ final class LeaseReclaim {
     }
 
     /**
-     * Asks a server that has suspended the session for its verdicts. Loses no lease yet.
+     * Asks a server that has suspended the session for its verdict on each lease. No lease is given
+     * up yet.
      *
      * @param queued inodes that queued commands change; the mount may have removed them
-     * @return incomplete unless the server is still there
+     * @return the verdicts, which are incomplete if the server has gone away
      */
     Map<InodeId, LeaseVerdict> judge(Collection<InodeId> queued) {
         Map<InodeId, Held> claims = new LinkedHashMap<>();
@@ -134,8 +136,8 @@ final class LeaseReclaim {
 
     /**
      * Keeps a reclaimed lease, or returns it if the mount has given it up since the request. The
-     * inode is looked up again, because a return may have removed its entry meanwhile, and a
-     * program may already hold the reclaimed lease in a new entry.
+     * inode is looked up again, because a return may have removed its entry in the meantime, and an
+     * application may already hold the reclaimed lease in a new entry.
      */
     private void onGranted(InodeId inode, long generation) {
         LeaseEntry entry = entries.locked(inode);

@@ -27,17 +27,18 @@ import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
 /**
- * Returns leases to the server (DESIGN, "Leases"), and reclaims them from a restarted one. Each
- * recall runs as a task of its own. The task waits for the users of the lease, and these never wait
- * for another lease. So no cycle can form. Holds no lock while it waits.
+ * Returns leases to the metadata server when it recalls them (DESIGN, "Leases"), and reclaims them
+ * after a server restart. Each recall runs as a separate task, which waits for the lease's users,
+ * invalidates the kernel's caches, flushes the inode and sends the return. The users of a lease
+ * never wait for another lease, so these waits cannot form a cycle. No lock is held while waiting.
  */
 public final class LeaseReturns {
     private static final Logger LOG = LoggerFactory.getLogger(LeaseReturns.class);
 
-    /** Leases that are prepared at a time when the mount ends. */
+    /** Maximum number of leases that are returned concurrently at unmount. */
     private static final int LAST_RETURNS_MAX = 256;
 
-    /** When the mount ends, it does not wait longer than this for a silent server. */
+    /** How long an unmount waits for an unresponsive server. */
     private static final long LAST_ANSWER_S = 5;
 
     private final MetadataSession session;
@@ -47,10 +48,14 @@ public final class LeaseReturns {
     private final KernelCache kernel;
     private final RecallTarget target;
 
-    /** The mount ends. A lease that cannot be returned now ends with the session. */
+    /**
+     * Set at unmount. A lease that cannot be returned from then on is released with the session.
+     */
     private volatile boolean ending;
 
     /**
+     * Creates the recall handler of a mount.
+     *
      * @param target flushes the files
      */
     public LeaseReturns(
@@ -97,14 +102,17 @@ public final class LeaseReturns {
     }
 
     /**
-     * Reclaims all leases from a restarted server, within its grace period. Uses that began before
-     * go on.
+     * Reclaims all leases from a restarted server within its grace period. Uses that have already
+     * begun continue.
      */
     public void reclaimAll(RestartedServer server) {
         new LeaseReclaim(session, entries, this, server).run();
     }
 
-    /** {@link LeaseReclaim#judge}. */
+    /**
+     * Asks the server for its verdict on each lease after a suspension ({@link
+     * LeaseReclaim#judge}).
+     */
     public Map<InodeId, LeaseVerdict> judgeAll(RestartedServer server, Collection<InodeId> queued) {
         return new LeaseReclaim(session, entries, this, server).judge(queued);
     }
@@ -131,6 +139,8 @@ public final class LeaseReturns {
     }
 
     /**
+     * Runs a recall, unless another task has already claimed it.
+     *
      * @param recalled see {@link ReturnQueue#send}
      */
     private void giveBack(InodeId inode, LeaseEntry entry, CountDownLatch recalled) {
@@ -147,7 +157,7 @@ public final class LeaseReturns {
         }
     }
 
-    /** Ends after the current step when the lease is lost. */
+    /** Runs the steps of a return. If the lease is lost, it stops after the current step. */
     private void runReturn(InodeId inode, LeaseEntry entry, long number, CountDownLatch recalled) {
         LeaseMode held = entry.holder.mode();
         entry.awaitEndOfTimeSlice(slices.earned(inode, entry.holder.keep(), System.nanoTime()));
@@ -166,7 +176,7 @@ public final class LeaseReturns {
         if (!entry.closeAndAwaitUsers(number)) {
             return;
         }
-        // Repeat this until the server answers: only the server ends a session.
+        // Retry until the server replies, because only the server can terminate a session.
         ReturnLeaseRequest.Builder request = null;
         Level level = Level.WARN;
         do {
@@ -182,8 +192,8 @@ public final class LeaseReturns {
     }
 
     /**
-     * Flushes the inode, and builds the request that returns its lease. Null: nodes or server did
-     * not answer, or bytes wait for space.
+     * Flushes the inode and builds the request that returns its lease. Returns null if the storage
+     * nodes or the server did not respond, or if dirty data is waiting for free space.
      */
     private ReturnLeaseRequest.@Nullable Builder prepared(
             InodeId inode, LeaseMode held, LeaseMode keep, long generation, Level ofFailure) {
@@ -203,8 +213,9 @@ public final class LeaseReturns {
     }
 
     /**
-     * Sends the return, and tells whether the server has taken the lease back. A retry uses the
-     * same request: the writes in doubt were known only when the request was built.
+     * Sends the return, and reports whether the server has taken the lease back. A retry reuses the
+     * request, because the writes with an unknown outcome were known only when the request was
+     * built.
      */
     private boolean trySendReturn(
             InodeId inode,
@@ -259,8 +270,8 @@ public final class LeaseReturns {
     }
 
     /**
-     * Returns all WRITE leases at unmount, and waits for that. When the server does not answer, the
-     * rest ends with the session.
+     * Returns all WRITE leases at unmount, and waits until that is done. If the server does not
+     * respond, the remaining leases are released with the session.
      */
     public void giveBackAll() {
         ending = true;

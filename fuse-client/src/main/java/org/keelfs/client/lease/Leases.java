@@ -22,17 +22,19 @@ import org.keelfs.wire.proto.MetadataProto.AcquireLeasesRequest;
 import org.keelfs.wire.proto.MetadataProto.LeaseGrant;
 
 /**
- * The leases of a mount: gets them from the server, and lets operations use them. {@link
- * LeaseReturns} returns them. Thread-safe. Each inode has one lock, and no thread waits for
- * anything else while it holds this lock.
+ * Acquires the mount's leases from the metadata server and lets operations use them. A lease
+ * permits the mount to cache (READ) or change (WRITE) an inode, and is not returned while an
+ * operation uses it. {@link LeaseReturns} handles recalls. Thread-safe. Each inode has one lock,
+ * and no thread waits for anything else while it holds this lock.
  *
  * <p>The event loop applies grants and recalls in the order in which the server sent them.
  */
 public final class Leases {
     /**
-     * How often a waiting thread looks again at a lease. The lease can become usable without a
-     * signal: by a renewal of the session, or because the request has begun to hold up the recall.
-     * The signal at the end of this recall would never come.
+     * Interval at which a waiting thread checks its lease again. Polling is needed because the
+     * lease can become usable without a signal: when the session is renewed, or when the request
+     * has begun to block the recall, in which case the signal at the end of the recall would never
+     * come.
      */
     private static final long POLL_INTERVAL_NS = 20_000_000;
 
@@ -47,7 +49,7 @@ public final class Leases {
         this.deadlines = new Deadlines(operationTimeoutMs, session.deadlines().progress());
     }
 
-    /** After this time an operation ends with EIO. */
+    /** Returns the deadlines after which an operation fails with EIO. */
     public Deadlines deadlines() {
         return deadlines;
     }
@@ -67,15 +69,15 @@ public final class Leases {
         return entry != null && isInTime() && entry.tryAnswer() ? remainingNs() : 0;
     }
 
-    /** Whether programs may see cached state of this inode now. Takes no lock. */
+    /** Returns whether applications may currently see cached state of this inode. Takes no lock. */
     public boolean covers(InodeId inode, LeaseMode needed) {
         LeaseEntry entry = entries.get(inode);
         return entry != null && isInTime() && entry.covers(needed);
     }
 
     /**
-     * Tells later whether the present lease still {@link #covers} reading, and was held all the
-     * time. A change between READ and WRITE is no gap. Takes no lock.
+     * Returns a test of whether the current lease still {@link #covers} reading and has been held
+     * without interruption. A change between READ and WRITE is not an interruption. Takes no lock.
      */
     public BooleanSupplier watch(InodeId inode) {
         LeaseEntry entry = entries.get(inode);
@@ -97,7 +99,10 @@ public final class Leases {
         return may ? remainingNs() : 0;
     }
 
-    /** The kernel has forgotten the inode. A recall need not wait for its answers. Never waits. */
+    /**
+     * Records that the kernel has forgotten the inode, so that a recall need not wait for replies
+     * in flight. Never waits.
+     */
     public void onForgotten(InodeId inode) {
         LeaseEntry entry = entries.get(inode);
         if (entry != null) {
@@ -119,7 +124,10 @@ public final class Leases {
         return entry != null && entry.holder.mode().covers(needed);
     }
 
-    /** Uses a held lease. Null when the server must grant it first. Never waits. */
+    /**
+     * Starts using a lease that the mount holds, or returns null if the server must grant it first.
+     * Never waits.
+     */
     public @Nullable LeaseUse tryUse(InodeId inode, LeaseMode needed, boolean kernelIo) {
         LeaseEntry entry = entries.get(inode);
         if (entry == null || !isInTime()) {
@@ -131,10 +139,10 @@ public final class Leases {
     }
 
     /**
-     * Takes one look at state that is cached under READ. This works during a recall too, until the
-     * kernel's caches are empty. Never waits.
+     * Briefly reads state that is cached under a READ lease. This also works during a recall, until
+     * the kernel's caches have been invalidated. Never waits.
      *
-     * @param view must not wait, and the caller must keep nothing of its result
+     * @param view must not wait, and the caller must not cache any of its result
      * @return null if the server must grant the lease first
      */
     public <T> @Nullable T look(InodeId inode, Supplier<@Nullable T> view) {
@@ -152,7 +160,8 @@ public final class Leases {
     }
 
     /**
-     * A program will most likely use this lease again within this time. A recall may wait for that.
+     * Records that an application will probably use this lease again within this time. A recall may
+     * wait for that use.
      */
     public void expectUse(InodeId inode, long withinNs) {
         LeaseEntry entry = entries.get(inode);
@@ -161,7 +170,7 @@ public final class Leases {
         }
     }
 
-    /** A program has to wait for this lease. Never waits. */
+    /** Records that an application has to wait for this lease. Never waits. */
     public void onWanted(InodeId inode) {
         slices.onWanted(inode);
     }
@@ -172,8 +181,8 @@ public final class Leases {
     }
 
     /**
-     * Tells later whether the mount still holds exactly this grant of READ, which it has just
-     * taken.
+     * Returns a test of whether the mount still holds exactly this READ grant, which it has just
+     * accepted.
      */
     public BooleanSupplier watchGrant(LeaseGrant grant) {
         var inode = new InodeId(grant.getInode());
@@ -193,11 +202,14 @@ public final class Leases {
     }
 
     /**
-     * Uses a lease, and gets it from the server when needed. Waits. ESTALE: the inode is gone.
+     * Starts using a lease, and acquires it from the server if necessary. May wait. Fails with
+     * ESTALE if the inode no longer exists.
      *
-     * @param needed may grow during the wait; a grant of less is then not taken. Must not wait.
-     * @param kernelIo whether the kernel may need the answer before it can drop its pages. A
-     *     recalled lease serves then too. May change during the wait. Must not wait.
+     * @param needed the required mode, which may increase during the wait; a weaker grant is then
+     *     not accepted. Must not wait.
+     * @param kernelIo whether the kernel may need the reply before it can drop its pages, in which
+     *     case a lease that is being recalled is also accepted. May change during the wait. Must
+     *     not wait.
      * @param learn caches what comes with a new grant, before any user sees it. Runs on the event
      *     loop.
      */
@@ -242,7 +254,10 @@ public final class Leases {
         }
     }
 
-    /** Asks the server. Null: the grant is recalled or too weak, and the caller tries again. */
+    /**
+     * Requests the lease from the server. Returns null if the grant is already recalled or too
+     * weak, in which case the caller retries.
+     */
     private @Nullable LeaseUse acquire(
             InodeId inode,
             LeaseEntry entry,
@@ -334,7 +349,7 @@ public final class Leases {
     }
 
     /**
-     * A grant came with an answer. On the event loop.
+     * Accepts a grant that came with a reply. Runs on the event loop.
      *
      * @param learn caches what came with the grant. Runs only when the mount may cache it, and
      *     before any later recall. Must not wait.
@@ -344,9 +359,10 @@ public final class Leases {
     }
 
     /**
-     * The same, for an answer to a thread that uses the lease.
+     * Accepts a grant that came with a reply, and reserves its first use for the thread that made
+     * the request.
      *
-     * @param use begins with the grant, under {@code needed}
+     * @param use begins with the grant, in mode {@code needed}
      */
     public void onGrant(LeaseGrant grant, Runnable learn, LeaseMode needed, AwaitedUse use) {
         LeaseMode mode = WireModes.fromWire(grant.getMode());
@@ -378,7 +394,10 @@ public final class Leases {
         }
     }
 
-    /** Inodes with a lease, also one that ran out of time. Parallel changes may be missing. */
+    /**
+     * Returns the inodes with a lease, including leases that have timed out. Concurrent changes may
+     * be missed.
+     */
     public List<InodeId> held() {
         return entries.all().entrySet().stream()
                 .filter(e -> e.getValue().holder.mode() != LeaseMode.NONE)
@@ -397,7 +416,7 @@ public final class Leases {
         }
     }
 
-    /** A suspension has ended the lease. Never waits. */
+    /** Drops a lease that was broken while the session was suspended. Never waits. */
     public void onBroken(InodeId inode) {
         try (LeaseEntry entry = entries.locked(inode)) {
             entry.breaks.incrementAndGet();
@@ -407,7 +426,7 @@ public final class Leases {
         }
     }
 
-    /** Tells later whether {@link #onBroken} has ended the present lease. Takes no lock. */
+    /** Returns a test of whether {@link #onBroken} has dropped the current lease. Takes no lock. */
     public BooleanSupplier watchBreak(InodeId inode) {
         LeaseEntry entry = entries.get(inode);
         if (entry == null) {

@@ -9,14 +9,19 @@ import org.keelfs.wire.proto.MetadataProto.Layout;
 import org.keelfs.wire.proto.MetadataProto.LayoutWant;
 
 /**
- * The layouts that come with the answers to LOOKUP, so that a cold read needs no LAYOUT call (R13).
- * The mount asks for them only while its programs read what they look up. Thread-safe.
+ * Holds the chunk layouts that arrive with LOOKUP replies, so that a cold read needs no separate
+ * LAYOUT call (R13). The mount requests them only while its applications actually read the files
+ * that they look up, which is tracked with a credit that reads raise and lookups consume.
+ * Thread-safe.
  */
 public final class LookupLayouts {
-    /** A read follows its lookup within this time. */
+    /** How long a layout is kept for the read that follows its lookup. */
     static final long LIFE_NS = 1_000_000_000;
 
-    /** Lookups that one read pays for. Each wrong guess is a read in the audit log. */
+    /**
+     * Number of lookups that may request a layout for each actual read. Each wrong guess appears as
+     * a read in the audit log.
+     */
     static final int CREDIT_PER_READ = 2;
 
     private static final int CREDIT_MAX = 16;
@@ -33,10 +38,10 @@ public final class LookupLayouts {
     }
 
     /**
-     * A lookup has found a file with bytes, and the mount has taken its lease.
+     * Records that a lookup has found a non-empty file and that the mount has accepted its lease.
      *
-     * @param layout of the first chunk; null if none came
-     * @param isGranted {@link Leases#watchGrant}
+     * @param layout the layout of the first chunk, or null if none came
+     * @param isGranted the result of {@link Leases#watchGrant}
      */
     public synchronized void onLookup(
             InodeId inode, @Nullable Layout layout, BooleanSupplier isGranted, long nowNs) {
@@ -45,8 +50,8 @@ public final class LookupLayouts {
     }
 
     /**
-     * The answer to a want, or null if the server has to give it. Any want uses up the layout of
-     * its file.
+     * Returns the layout for a request, or null if it must be fetched from the server. Any request
+     * consumes the stored layout of its file.
      */
     public @Nullable Layout take(LayoutWant want, long nowNs) {
         LookedUp file;

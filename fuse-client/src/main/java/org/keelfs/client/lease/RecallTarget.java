@@ -5,7 +5,11 @@ import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseRequest;
 
-/** Work before the return of a lease. The VFS core implements this, on threads that may wait. */
+/**
+ * The work that must be done before a lease is returned, such as flushing the file and emptying the
+ * mount's caches. The VFS core implements this interface, and runs the work on threads that may
+ * wait.
+ */
 public interface RecallTarget {
     /** Whether the kernel may fill pages of the file, through an open handle or a mapping. */
     boolean mayFillPages(InodeId inode);
@@ -13,7 +17,10 @@ public interface RecallTarget {
     /** Whether the inode is a directory, or may be one. */
     boolean mayBeDirectory(InodeId inode);
 
-    /** The mode to keep after a recall: {@code keep}, or NONE when this mount writes on. */
+    /**
+     * Returns the mode to keep after a recall: {@code keep}, or NONE if this mount is going to
+     * continue writing.
+     */
     LeaseMode modeToKeep(InodeId inode, LeaseMode keep);
 
     /** These leases are about to be returned. Flushes small files together. */
@@ -26,19 +33,20 @@ public interface RecallTarget {
     void beforeMoreRecalls();
 
     /**
-     * The lease has no users any more. Flushes bytes, size and times, adds the hand-overs to the
-     * request, and empties the caches except for what {@code keep} covers.
+     * Prepares the return of a lease that has no users left. Flushes data, size and times, adds the
+     * hand-overs to the request, and empties the caches except for what {@code keep} covers.
      *
-     * <p>Returns normally when refused bytes were dropped: these are in doubt, and a call reports
-     * them. Throws when the nodes or the server did not answer, or when bytes wait for space:
-     * nothing is lost, and the caller tries again.
+     * <p>Returns normally if rejected data was discarded; the outcome of those writes is unknown,
+     * and a later call reports the error. Throws if the storage nodes or the server did not
+     * respond, or if dirty data is waiting for free space. In that case nothing is lost, and the
+     * caller retries.
      *
      * @param held NONE when the server recalls a lease that this mount does not have
      */
     void beforeReturn(
             InodeId inode, LeaseMode held, LeaseMode keep, ReturnLeaseRequest.Builder request);
 
-    /** The server has left READ to the mount. On the event loop. */
+    /** Called on the event loop when the mount keeps a READ lease after a return. */
     void onReadKept(InodeId inode);
 
     /** The mount wanted to keep READ, but the server left no lease. */

@@ -18,15 +18,17 @@ import org.keelfs.wire.proto.MetadataProto.ReturnLeaseRequest;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeasesRequest;
 
 /**
- * Sends leases that go back. While some calls are on their way, further leases wait and then leave
- * together: a listing of another mount takes hundreds of leases at once. Thread-safe.
+ * Batches the requests that return leases, because a directory listing on another mount can recall
+ * hundreds of leases at once. While a few calls are in flight, further returns are queued and then
+ * sent together. Thread-safe.
  */
 final class ReturnQueue {
-    /** Calls on their way before leases wait for each other. */
+    /** Number of calls in flight above which returns are queued. */
     private static final int CALLS = 2;
 
     /**
-     * A call waits this long for leases of the same recall. Those of a small directory need less.
+     * How long a call waits for the other leases of the same recall. Those of a small directory
+     * need less time.
      */
     private static final long GATHER_MS = 2;
 
@@ -34,7 +36,7 @@ final class ReturnQueue {
     private final ArrayDeque<Return> waiting = new ArrayDeque<>();
     private int calls;
 
-    /** A lease that goes back. */
+    /** A lease that is waiting to be returned. */
     private record Return(
             ReturnLeaseRequest request,
             Consumer<ReturnLeaseReply> onArrival,
@@ -45,9 +47,9 @@ final class ReturnQueue {
     }
 
     /**
-     * Returns a lease, and waits for the answer. Throws when the server does not answer.
+     * Returns a lease and waits for the reply. Throws if the server does not respond.
      *
-     * @param recalled counts the leases of the same recall that have not come here yet
+     * @param recalled counts the leases of the same recall that have not been queued yet
      * @param onArrival as for {@link MetadataSession#call}
      */
     ReturnLeaseReply send(
@@ -83,13 +85,15 @@ final class ReturnQueue {
         }
     }
 
-    /** Sends one call. Another thread sends the next one, because this thread has its answer. */
+    /**
+     * Sends one call. Another thread sends the next one, because this thread already has its reply.
+     */
     private void sendFirst() {
         if (sendNext()) {
             try {
                 session.execute(this::sendRest);
             } catch (RejectedExecutionException _) {
-                sendRest(); // The mount has ended. Each call fails at once, and frees its waiters.
+                sendRest(); // After unmount, each call fails at once and wakes its waiters.
             }
         }
     }

@@ -7,11 +7,12 @@ import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
 
 /**
- * Decides how long a busy program keeps a contended lease after its recall. Both times follow from
- * the measured cost of the lease's last move. Thread-safe.
+ * Decides how long a busy application keeps a contended lease after its recall, so that useful work
+ * outweighs the cost of transferring the lease. Both the length of this time slice and the idle
+ * time that cuts it short are derived from the measured cost of the last transfer. Thread-safe.
  *
- * <p>That cost counts only if a program wanted the lease back before its return had ended. Programs
- * that take turns never do, so they wait out no slice.
+ * <p>That cost is considered only if an application needed the lease again before its return had
+ * finished. Applications that take turns never do, so they never wait for a time slice.
  */
 final class TimeSlices {
     /**
@@ -20,12 +21,17 @@ final class TimeSlices {
      */
     private static final int SLICE_PER_MOVE = 64;
 
-    /** A waiting host waits this long at most for each busy host before it. */
+    /**
+     * Maximum length of a slice, which is the longest that a host waits for each busy host ahead of
+     * it.
+     */
     static final long SLICE_MAX_NS = 300_000_000;
 
     static final long IDLE_MAX_NS = 10_000_000;
 
-    /** An older move says nothing of the present programs. */
+    /**
+     * Transfers older than this are ignored, because they say nothing about the current workload.
+     */
     private static final long REMEMBERED_NS = 10_000_000_000L;
 
     private static final int FILES_MAX = 4_096;
@@ -36,7 +42,10 @@ final class TimeSlices {
      * @param idleNs a pause of this length ends the slice
      */
     record Slice(long lengthNs, long idleNs) {
-        /** For a writer of which nothing is known. A program in a loop comes back within 0.3 ms. */
+        /**
+         * The slice for a writer of which nothing is known. An application in a loop makes its next
+         * call within 0.3 ms.
+         */
         static final Slice SHORTEST = new Slice(20_000_000, 300_000);
     }
 
@@ -53,12 +62,12 @@ final class TimeSlices {
 
     private final Map<InodeId, Move> moves = BoundedMap.lru(FILES_MAX);
 
-    /** The lease on a file takes no more calls. */
+    /** Starts timing a return, at the moment when the file's lease stops accepting calls. */
     synchronized void onReturning(InodeId inode, long nowNs) {
         moves.put(inode, new Move(nowNs));
     }
 
-    /** A program has to wait for the lease. */
+    /** Records that an application has to wait for the lease. */
     synchronized void onWanted(InodeId inode) {
         if (moves.get(inode) instanceof Move move && move.tookNs == 0) {
             move.wanted = true;
@@ -72,7 +81,7 @@ final class TimeSlices {
         }
     }
 
-    /** The lease is back, so long after the mount had asked for it. */
+    /** Records that the lease was acquired again, {@code waitedNs} after the mount requested it. */
     synchronized void onAcquired(InodeId inode, long waitedNs) {
         if (moves.get(inode) instanceof Move move) {
             move.waitedNs = waitedNs;
@@ -80,10 +89,11 @@ final class TimeSlices {
     }
 
     /**
-     * The slice that the last move has earned, or null. A reader waits only if readers have kept
-     * the writer waiting, and for half as long, flush included.
+     * Returns how long to keep a recalled lease, based on the cost of its last transfer, or null if
+     * that transfer justifies no slice. A reader has to wait only if readers have kept the writer
+     * waiting, and then for half as long, including the flush.
      *
-     * @param keep the mode that the recall leaves; READ if a reader asks
+     * @param keep the mode that the recall leaves, which is READ if a reader wants the lease
      */
     synchronized @Nullable Slice earned(InodeId inode, LeaseMode keep, long nowNs) {
         Move move = moves.get(inode);

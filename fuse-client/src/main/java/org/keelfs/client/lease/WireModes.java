@@ -3,7 +3,7 @@ package org.keelfs.client.lease;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.wire.proto.MetadataProto;
 
-/** Modes of leases on the wire. */
+/** Converts lease modes to and from their wire representation. */
 final class WireModes {
     private WireModes() {}
 

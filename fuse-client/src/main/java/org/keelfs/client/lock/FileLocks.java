@@ -21,9 +21,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The file locks of a mount. The mount grants the locks of an inode itself while no other mount
- * locks this inode. The server grants all others. fcntl(2) locks always wait at the server, because
- * only the server knows all waits (docs/decisions/0010). Thread-safe.
+ * Implements flock(2) and fcntl(2) locks for a mount. While no other mount locks an inode, the
+ * mount holds a delegation and grants its locks locally; all other locks are granted by the
+ * metadata server. A blocked fcntl(2) lock always waits at the server, because only the server
+ * knows all waiters (docs/decisions/0010). Thread-safe.
  *
  * <p>Methods that begin with "try" never wait.
  */
@@ -36,7 +37,10 @@ public final class FileLocks {
     /** A call that waits for a hand-over asks again after this time, and checks its deadline. */
     private static final long RECALL_POLL_MS = 1_000;
 
-    /** Ranges of all files. Each takes 100 bytes here, and may take as much at the server. */
+    /**
+     * Maximum number of locked ranges over all files. Each takes 100 bytes here, and may take as
+     * much at the server.
+     */
     static final int ALL_RANGES_MAX = 100_000;
 
     private final LockCalls calls;
@@ -45,8 +49,10 @@ public final class FileLocks {
     private final Deadlines deadlines;
 
     /**
+     * Creates the lock manager of a mount.
+     *
      * @param blocking runs tasks that wait, each on its own thread
-     * @param host number that tells process ids of this host from those of others
+     * @param host number that distinguishes the process ids of this host from those of others
      */
     public FileLocks(
             MetadataSession session, Executor blocking, int host, long operationTimeoutMs) {
@@ -58,7 +64,8 @@ public final class FileLocks {
     }
 
     /**
-     * A program must not go on when its lock was lost with the session.
+     * Checks that no lock of this handle was lost with the session, because the application must
+     * not continue in that case.
      *
      * @throws FsException EIO when a lock of this handle is lost
      */
@@ -73,11 +80,14 @@ public final class FileLocks {
         return inodes;
     }
 
-    // ---- getting ----
+    // ---- acquiring ----
 
     /**
+     * Tries to grant a lock without asking the server.
+     *
      * @return false when the call has to wait
-     * @throws FsException EAGAIN when another lock forbids this one, and the call must not wait
+     * @throws FsException EAGAIN when another lock conflicts with this one, and the call must not
+     *     wait
      */
     public boolean tryLock(LockWant want) {
         check(want.handle());
@@ -135,18 +145,18 @@ public final class FileLocks {
     }
 
     /**
-     * Waits for the lock.
+     * Acquires a lock, waiting if necessary.
      *
-     * @throws FsException EAGAIN when another lock forbids this one, and the call must not wait;
-     *     EDEADLK, EINTR, ENOLCK
+     * @throws FsException EAGAIN when another lock conflicts with this one, and the call must not
+     *     wait; EDEADLK, EINTR, ENOLCK
      */
     public void lock(LockWant want) {
         var _ = ask(want, false);
     }
 
     /**
-     * A lock that forbids the wanted one, or null. Its owner and process id are 0 when they mean
-     * nothing on this host. Waits.
+     * Returns a lock that conflicts with the requested one, or null. Its owner and process id are 0
+     * when they have no meaning on this host. May wait.
      */
     public @Nullable RangeLock conflict(LockWant want) {
         check(want.handle());
@@ -318,7 +328,10 @@ public final class FileLocks {
         }
     }
 
-    /** A process of this host whose lock others wait for; 0: none. For messages. */
+    /**
+     * Returns a process of this host whose lock others are waiting for, or 0 if there is none. Used
+     * in messages.
+     */
     public int holderHere(InodeId inode) {
         LockedInode s = inodes.find(inode);
         if (s == null) {
@@ -339,9 +352,12 @@ public final class FileLocks {
         return (int) (lock.process() >> 32) == host ? (int) lock.process() : 0;
     }
 
-    // ---- giving up ----
+    // ---- releasing ----
 
-    /** Returns false when the server must know. The caller then calls {@link #unlock}. */
+    /**
+     * Tries to release a range locally. Returns false if the server must be told, in which case the
+     * caller calls {@link #unlock}.
+     */
     public boolean tryUnlock(LockWant range) {
         LockedInode s = inodes.find(range.inode());
         if (s == null) {
@@ -432,8 +448,8 @@ public final class FileLocks {
     }
 
     /**
-     * The last descriptor of a handle is closed, which ends its flock and OFD locks. Another thread
-     * tells the server, before any other request about this inode.
+     * Releases the flock and OFD locks of a handle whose last descriptor has been closed. Another
+     * thread informs the server, before any other request about this inode.
      */
     public void release(InodeId inode, long handle) {
         if (inodes.find(inode) instanceof LockedInode s) {

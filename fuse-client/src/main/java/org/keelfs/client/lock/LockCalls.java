@@ -24,15 +24,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sends requests about locks, each of which takes effect once. There is one at a time for each
- * inode. A request has a number, and is repeated until the server answers or the session is lost. A
- * caller that cannot wait leaves its request behind. The next request first finishes and undoes
- * this one. Thread-safe.
+ * Sends lock requests to the metadata server so that each takes effect exactly once. Only one
+ * request per inode is in flight at a time. Each has a sequence number and is retried until the
+ * server replies or the session is lost. A caller that cannot wait any longer abandons its request,
+ * and the next request first completes and undoes the abandoned one. Thread-safe.
  */
 final class LockCalls {
     private static final Logger LOG = LoggerFactory.getLogger(LockCalls.class);
 
-    /** Pause before a request is sent again that the server did not take. */
+    /** Delay before a request that the server did not accept is sent again. */
     private static final long PAUSE_MS = 20;
 
     /** Pause between attempts to finish abandoned requests while the server cannot be reached. */
@@ -66,18 +66,18 @@ final class LockCalls {
     }
 
     /**
-     * Whether locks of this session count. A caller with the lock of an inode may then add locks
-     * there: a later loss of the session clears them.
+     * Returns whether locks of this session are valid. If so, a caller that holds an inode's
+     * monitor may add locks to that inode, because a later loss of the session will clear them.
      */
     boolean isCurrent(long sessionId) {
         return sessionId != lostSession && sessionId == session.id();
     }
 
     /**
-     * Sends a request, and applies its answer here. The caller has the request lock.
+     * Sends a request and applies its reply locally. The caller holds the request lock.
      *
-     * @return null when the session was lost meanwhile, or the lock belongs to an older session
-     * @throws FsException EIO, EINTR: the request is finished and undone later
+     * @return null if the session was lost in the meantime, or the lock belongs to an older session
+     * @throws FsException EIO or EINTR, in which case the request is completed and undone later
      */
     @Nullable LockAnswer request(LockedInode s, LockOp op) {
         finish(s);
@@ -101,7 +101,7 @@ final class LockCalls {
             s.sent = sent;
             boolean _ = s.unsentOps.remove(op);
             if (op instanceof LockOp.Unlock unlock) {
-                // From now on no program may rely on this lock.
+                // From now on no application may rely on this lock.
                 s.own.remove(unlock.range());
             }
             return sent;
@@ -109,8 +109,8 @@ final class LockCalls {
     }
 
     /*
-     * The session of the owner, not the current one. Under the name of a later session the program
-     * could never unlock this lock.
+     * Uses the owner's session rather than the current one, because the application could never
+     * release a lock that was taken in the name of a later session.
      */
     private static long sessionOf(LockOp.OfRange op) {
         return op.range().owner().session().value();
@@ -153,7 +153,7 @@ final class LockCalls {
         return session.callWithin(sessionId, Rpcs.LOCK, request.build());
     }
 
-    /** Applies the server's answer to the state of this mount. */
+    /** Applies the server's reply to the state of this mount. */
     private static void note(LockedInode s, LockOp op, LockAnswer answer) {
         boolean done = answer.status() == Status.DONE;
         switch (op) {
@@ -179,8 +179,8 @@ final class LockCalls {
     }
 
     /**
-     * Reclaims locks, outside the order of requests. Null: there was no answer, and the caller
-     * reclaims again.
+     * Reclaims locks, bypassing the usual order of requests. Returns null if there was no reply, in
+     * which case the caller reclaims again.
      *
      * @param onlyShared whether no job relies on an exclusive lock of this inode
      */
@@ -240,7 +240,7 @@ final class LockCalls {
     private @Nullable Sent nextOpen(LockedInode s) {
         synchronized (s) {
             if (s.sent == null && s.delegated) {
-                // The last answer delegated the locks, and no call waits at the server any more.
+                // The last reply delegated the locks, so no call waits at the server any more.
                 s.unsentOps.removeIf(LockOp.Cancel.class::isInstance);
                 s.unsentOps.forEach(op -> note(s, op, new LockAnswer(Status.DONE, null, true)));
                 s.unsentOps.clear();
@@ -264,7 +264,9 @@ final class LockCalls {
         }
     }
 
-    /** Restores the locks of before, as far as this needs no new grant. */
+    /**
+     * Restores the locks that the owner held before the request, as far as this needs no new grant.
+     */
     private static void giveUp(LockedInode s, RangeLock got, List<RangeLock> before) {
         long from = got.start();
         if (got.owner().kind() == LockKind.POSIX) {

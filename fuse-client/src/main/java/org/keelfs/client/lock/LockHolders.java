@@ -29,7 +29,7 @@ final class LockHolders {
     }
 
     /**
-     * An owner releases or downgrades a lock.
+     * Records that an owner releases or downgrades a lock.
      *
      * @param keepsSome whether it still holds another lock on this inode afterwards
      */

@@ -8,13 +8,14 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 
 /**
- * A lock that a program asks for.
+ * An application's request for a file lock.
  *
  * @param owner the kernel's number for the process or open file description
- * @param exclusive a write lock, else a read lock
- * @param end last byte; {@link RangeLock#END_MAX}: to the end, however the file grows
+ * @param exclusive true for a write lock, false for a read lock
+ * @param end the last byte of the range; {@link RangeLock#END_MAX} means the end of the file,
+ *     however much it grows
  * @param waits whether the call may wait for the lock
- * @param job relies on the lock once it is granted
+ * @param job the job that relies on the lock once it is granted
  */
 public record LockWant(
         InodeId inode,
@@ -32,9 +33,11 @@ public record LockWant(
     }
 
     /**
-     * @param number the kernel's owner, but for flock(2) the handle. The kernel names an open file
-     *     description by its address, and may use the address again before this mount hears of the
-     *     end of the old one.
+     * Builds the identity of a lock's owner.
+     *
+     * @param number the kernel's owner number, or the handle for flock(2). The kernel identifies an
+     *     open file description by its address, and may reuse the address before this mount learns
+     *     that the old one was closed.
      */
     static LockOwner owner(long session, LockKind kind, long number) {
         return new LockOwner(new SessionId(session), kind, number);

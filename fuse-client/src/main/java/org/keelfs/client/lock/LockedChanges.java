@@ -5,9 +5,9 @@ import org.keelfs.client.api.Job;
 import org.keelfs.model.InodeId;
 
 /**
- * The changes that jobs make under file locks. A lock may guard any file of the volume, so these
- * are all changes of the job and its descendants while it holds the lock. Only {@link #store}
- * waits.
+ * Lets the lock code save or discard the changes that a job has made under a file lock. A lock may
+ * protect any file of the volume, so these are all changes that the job and its descendants make
+ * while it holds the lock. Only {@link #store} waits.
  */
 public interface LockedChanges {
     /** For locks that guard no changes. */

@@ -20,12 +20,14 @@ import org.keelfs.lock.RangeLock;
 import org.keelfs.model.InodeId;
 
 /**
- * The mount's locks on one inode. {@link #requestLock} is held during a request to the server, so
- * there is one at a time. The object's own monitor guards everything else. The monitor is taken
- * second, and never held while waiting for anything but a change.
+ * The state of the mount's file locks on one inode: the locks held, the waiting calls, and the
+ * operations that have yet to reach the server. {@link #requestLock} is held during a request to
+ * the server, so that only one is in flight at a time. The object's own monitor guards everything
+ * else. The monitor is taken second, and is never held while waiting for anything but a change of
+ * this state.
  */
 final class LockedInode {
-    /** A request without an answer. Its caller may have given up. */
+    /** A request that has had no reply yet. Its caller may have given up. */
     static final class Sent {
         final LockOp op;
 
@@ -50,10 +52,10 @@ final class LockedInode {
         final LockWant want;
         final boolean tests;
 
-        /** Answer to a test. */
+        /** The result of a test: the conflicting lock, if any. */
         @Nullable RangeLock conflict;
 
-        /** Number of the request that was answered WAITING. */
+        /** Sequence number of the request to which the server replied WAITING. */
         long sequence;
 
         boolean granted;
@@ -96,14 +98,16 @@ final class LockedInode {
 
     final Map<Long, Waiter> waiters = new LinkedHashMap<>();
 
-    /** Owners of locks by handle. The end of a handle ends its flock and OFD locks. */
+    /** Lock owners by handle. Closing a handle releases its flock and OFD locks. */
     private final Map<Long, Set<LockOwner>> byHandle = new LinkedHashMap<>();
 
     private final ConcurrentHashMap<InodeId, LockedInode> table;
 
     /**
-     * @param table of which this is an entry
-     * @param ranges gets each change of the number of locked ranges
+     * Creates the state of an inode without locks.
+     *
+     * @param table the table in which this object is an entry
+     * @param ranges receives each change in the number of locked ranges
      */
     LockedInode(InodeId inode, ConcurrentHashMap<InodeId, LockedInode> table, IntConsumer ranges) {
         this.own = new InodeLocks((_, change) -> ranges.accept(change));
@@ -122,7 +126,7 @@ final class LockedInode {
         requestLock.unlock();
     }
 
-    /** Whether this object can go. The caller has both locks. */
+    /** Returns whether this object can be removed from the table. The caller holds both locks. */
     boolean isIdle() {
         return !delegated
                 && own.isIdle()
@@ -132,7 +136,7 @@ final class LockedInode {
                 && holders.released().isEmpty();
     }
 
-    /** The lock of a program is granted. */
+    /** Records that an application has been granted a lock. */
     void got(LockWant want, RangeLock lock) {
         holders.onGranted(lock.owner(), want.job(), lock.exclusive());
         own.put(lock);
@@ -140,7 +144,8 @@ final class LockedInode {
     }
 
     /**
-     * A program is about to unlock this range. What it has changed under the lock may be unsaved.
+     * Records that an application is about to unlock this range. The changes that it made under the
+     * lock may not be saved yet.
      */
     void beforeUnlock(RangeLock range) {
         LockOwner owner = range.owner();
@@ -195,9 +200,10 @@ final class LockedInode {
     }
 
     /**
-     * Ends a handle. Returns its owners, except those that also locked through another handle. The
-     * kernel may give the name of a closed file description to a new one before it reports the end
-     * of the old one. The locks of the old one then end with the new one.
+     * Forgets a closed handle and returns its owners, except those that also locked through another
+     * handle. The kernel may reuse the identifier of a closed file description for a new one before
+     * it reports that the old one was closed. The locks of the old one are then released together
+     * with the new one.
      */
     List<LockOwner> release(long handle) {
         Set<LockOwner> owners = byHandle.remove(handle);
@@ -208,7 +214,9 @@ final class LockedInode {
                         .toList();
     }
 
-    /** Releases all locks of the owner. Without a delegation the server must still hear of it. */
+    /**
+     * Releases all locks of the owner. Without a delegation, an unlock is queued for the server.
+     */
     void giveUp(LockOwner owner) {
         forgetOwner(owner);
         holders.onRelease(owner, false);
@@ -220,15 +228,15 @@ final class LockedInode {
         }
     }
 
-    /** Whether the server has still to hear which locks the owner has released. */
+    /** Returns whether the server has yet to be told of locks that the owner has released. */
     boolean isGivingUp(LockOwner owner) {
         boolean now = sent != null && isUnlock(sent.op, owner);
         return now || unsentOps.stream().anyMatch(op -> isUnlock(op, owner));
     }
 
     /**
-     * Whether the answer to a request for a lock of this owner is still to come. The server may
-     * have converted the owner's lock, or released it for that.
+     * Returns whether a lock request of this owner is still awaiting its reply. The server may have
+     * converted the owner's lock, or released it in order to convert it.
      */
     boolean isChanging(LockOwner owner) {
         return sent != null
@@ -237,8 +245,9 @@ final class LockedInode {
     }
 
     /**
-     * The locks to reclaim from a restarted server. The last server may have taken an unanswered
-     * conversion, and granted the released part to another mount. The request is sent again.
+     * Returns the locks to reclaim from a restarted server. These exclude what a conversion without
+     * a reply would release, because the previous server may have applied it and granted the
+     * released part to another mount. The conversion request is sent again.
      */
     List<RangeLock> toReclaim() {
         if (sent == null || !(sent.op instanceof LockOp.Lock lock)) {

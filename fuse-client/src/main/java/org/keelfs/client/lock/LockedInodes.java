@@ -25,8 +25,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The inodes with locks of this mount, and events from outside: recalls of delegations, ends of
- * waits, a lost session, a restarted server. Thread-safe.
+ * The table of inodes on which this mount has file locks. It also handles the external events that
+ * affect these locks: the recall of a delegation, the end of a wait at the server, the loss of the
+ * session, and a server restart. When a lock is lost, it stops the job that held it and discards
+ * the job's unsaved changes. Thread-safe.
  */
 public final class LockedInodes {
     private static final Logger LOG = LoggerFactory.getLogger(LockedInodes.class);
@@ -71,7 +73,7 @@ public final class LockedInodes {
 
     // ---- events ----
 
-    /** Runs on a thread that may wait. */
+    /** Handles a lock notice from the server. Runs on a thread that may wait. */
     public void onNotice(LockNoticeRequest notice) {
         var id = new InodeId(notice.getInode());
         if (notice.getHandOver()) {
@@ -85,8 +87,8 @@ public final class LockedInodes {
         synchronized (s) {
             Waiter waiter = s.waiters.get(notice.getWaiter());
             if (waiter != null) {
-                // The notice counts only without a newer request and without a loss of the
-                // session since. Otherwise the waiting call asks again.
+                // The notice is valid only if there has been no newer request and the session has
+                // not been lost since. Otherwise the waiting call asks again.
                 boolean now =
                         notice.getGranted()
                                 && waiter.sequence == s.lastSequence
@@ -121,7 +123,7 @@ public final class LockedInodes {
      * @param always tells the server even when there is no delegation
      */
     void handOver(LockedInode s, boolean always) {
-        // The answer to an open request may be a delegation.
+        // The reply to an outstanding request may be a delegation.
         calls.finish(s);
         synchronized (s) {
             if (!s.delegated && !always) {
@@ -188,8 +190,8 @@ public final class LockedInodes {
     }
 
     /**
-     * The file has lost bytes, so the holders of its locks must not go on. The server still has the
-     * locks, and learns of their end later.
+     * Revokes the locks on a file that has lost data, because their holders must not continue. The
+     * server still has the locks, and is told of their release later.
      */
     public void revoke(InodeId id) {
         if (find(id) instanceof LockedInode s) {
@@ -212,10 +214,10 @@ public final class LockedInodes {
     }
 
     /**
-     * Reclaims all locks from a server that has restarted, or has suspended the session. Waits.
+     * Reclaims all locks from a server that has restarted or has suspended the session. Waits.
      *
      * @param wasBroken whether the suspension has broken the lease of an inode
-     * @param onLost gets each inode on which programs have lost locks that they hold
+     * @param onLost receives each inode on which applications have lost locks that they hold
      */
     public void reclaimAll(
             RestartedServer server, Predicate<InodeId> wasBroken, Consumer<InodeId> onLost) {
@@ -244,11 +246,13 @@ public final class LockedInodes {
     }
 
     /**
+     * The reclaim request for one inode.
+     *
      * @param onlyShared whether no job relies on an exclusive lock, held or released
      */
     private record Claim(LockOp.Reclaim op, boolean onlyShared) {}
 
-    /** Null if no job relies on the locks of this inode. */
+    /** Returns what to reclaim for this inode, or null if no job relies on its locks. */
     private static @Nullable Claim claimOf(LockedInode s, boolean resumes) {
         synchronized (s) {
             // An idle delegation is not worth a reclaim, because all other mounts wait. After a
@@ -331,7 +335,7 @@ public final class LockedInodes {
     }
 
     /**
-     * Forgets released locks whose changes are saved, and inodes whose delegation has ended with a
+     * Forgets released locks whose changes are saved, and inodes whose delegation was lost with a
      * server or a session. Never waits.
      */
     public void sweep() {

@@ -15,9 +15,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Stores the changes that were made under a lock before the server hears of its release (rule 4 of
- * docs/design/suspension.md). The next holder then sees them even if this host becomes unreachable.
- * Thread-safe.
+ * Stores the changes that were made under a file lock before the server is told of the lock's
+ * release (rule 4 of docs/design/suspension.md). The next holder then sees them even if this host
+ * becomes unreachable. Thread-safe.
  */
 final class UnlockBarrier {
     private static final Logger LOG = LoggerFactory.getLogger(UnlockBarrier.class);
@@ -65,9 +65,9 @@ final class UnlockBarrier {
     }
 
     /**
-     * Waits until the server may hear of the locks that were released so far. If their changes
-     * cannot be stored, nothing is lost: the changes stay with this mount under its leases, and the
-     * locks count as {@linkplain ReleasedLock#exposed exposed}.
+     * Waits until the server may be told of the locks that have been released so far. If their
+     * changes cannot be stored, nothing is lost: the changes stay with this mount under its leases,
+     * and the locks are marked as {@linkplain ReleasedLock#exposed exposed}.
      *
      * @throws FsException EINTR if the caller is interrupted, EIO at its deadline
      */
@@ -93,8 +93,9 @@ final class UnlockBarrier {
     }
 
     /**
-     * Gives up only just after a renewal of the session. Without the metadata server the unlock
-     * could not be delivered anyway, and the lock should go on protecting the changes.
+     * Waits for the changes to be stored, and returns whether they were. The wait is abandoned only
+     * just after a renewal of the session, because without the metadata server the unlock could not
+     * be delivered anyway, and the lock should continue to protect the changes.
      */
     private boolean succeeds(CompletableFuture<Void> storing) {
         long deadlineNs = session.deadlines().next();

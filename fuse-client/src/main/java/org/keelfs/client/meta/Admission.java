@@ -9,16 +9,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Remembers that the server refuses this mount: its certificate, or a new session. Programs then
- * get an error at once. The mount goes on asking, because an administrator may admit it again.
- * Thread-safe.
+ * Remembers that the metadata server has rejected this mount's certificate or its request for a new
+ * session, so that applications get an error immediately. The mount keeps retrying, because an
+ * administrator may admit it again. Thread-safe.
  */
 final class Admission {
     private static final Logger LOG = LoggerFactory.getLogger(Admission.class);
 
     /**
-     * Pause between two requests for a session that was refused. Each one is an event of the audit
-     * log.
+     * Delay between two requests for a session that was refused. Each request causes an event in
+     * the audit log.
      */
     private static final long ASK_AGAIN_NS = 5_000_000_000L;
 
@@ -26,19 +26,21 @@ final class Admission {
 
     private volatile @Nullable Refusal refusal;
 
-    /** The server has answered a renewal, or has opened a session. */
+    /** Clears the refusal, because the server has accepted a renewal or opened a session. */
     void onAdmitted() {
         refusal = null;
     }
 
-    /** No new session could be opened. Silence is no refusal. */
+    /** Records that no new session could be opened. A missing reply is not treated as a refusal. */
     void onOpenFailed(FsException why) {
         if (why.errno() == Errno.EACCES || why.errno() == Errno.ENODEV) {
             note(why.errno(), why, true);
         }
     }
 
-    /** A renewal has failed. Only REFUSED is an answer about the certificate. */
+    /**
+     * Records a failed renewal. Only the status REFUSED means that the certificate was rejected.
+     */
     void onRenewalFailed(RpcException why, boolean limited) {
         Refusal last = refusal;
         if (why.status() == RpcStatus.REFUSED) {
@@ -62,7 +64,10 @@ final class Admission {
         return last != null && last.ofSession && System.nanoTime() - last.atNs < ASK_AGAIN_NS;
     }
 
-    /** The error for programs, or null. A mount is not refused while its leases are good. */
+    /**
+     * Returns the error to give to applications, or null. A mount is not treated as refused while
+     * its leases are still valid.
+     */
     @Nullable FsException error(LeaseTerm term) {
         Refusal last = refusal;
         return last == null || term.leftNs() > 0 ? null : new FsException(last.errno, last.message);

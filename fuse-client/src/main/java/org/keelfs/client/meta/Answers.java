@@ -14,21 +14,24 @@ import org.keelfs.base.WaitRank;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 
-/** Waits for answers on a virtual thread. Every wait has a deadline, and an interrupt ends it. */
+/**
+ * Helpers for awaiting and checking replies of the metadata server on a virtual thread. Every wait
+ * has a deadline and can be interrupted.
+ */
 final class Answers {
     /**
-     * An interrupted caller waits this much longer. Many signals do not mean that the program gives
-     * up (preemption in a runtime, the end of a child), and most answers are only milliseconds
-     * away.
+     * How much longer an interrupted caller keeps waiting. Many signals do not mean that the
+     * application is giving up (preemption in a language runtime, the exit of a child), and most
+     * replies are only milliseconds away.
      */
     static final long INTERRUPT_GRACE_MS = 1_000;
 
     private Answers() {}
 
     /**
-     * Returns the value or throws the failure. EINTR when interrupted for longer than the grace.
-     * The call itself ends at its deadline: a second clock here would cost each call a switch of
-     * threads.
+     * Returns the future's value or throws its failure. Fails with EINTR if no reply arrives within
+     * the grace period after an interrupt. There is no timeout here, because the call itself
+     * expires at its deadline and a second timer would cost each call a thread switch.
      */
     static <T> T await(CompletableFuture<T> future, String what) {
         LockOrder.beforeWait(WaitRank.SERVER);
@@ -51,7 +54,10 @@ final class Answers {
         }
     }
 
-    /** Passes an answer on only if it has one result for each of {@code count} commands. */
+    /**
+     * Returns a consumer that passes a reply on only if it has one result for each of {@code count}
+     * commands.
+     */
     static Consumer<SubmitReply> ifComplete(int count, Consumer<SubmitReply> onArrival) {
         return reply -> {
             if (reply.getResultsCount() == count) {
@@ -60,7 +66,7 @@ final class Answers {
         };
     }
 
-    /** EIO unless the answer has one result for each of {@code count} commands. */
+    /** Throws EIO unless the reply has one result for each of {@code count} commands. */
     static void requireComplete(int count, SubmitReply reply) {
         if (reply.getResultsCount() != count) {
             throw new FsException(
@@ -78,7 +84,7 @@ final class Answers {
         return cause instanceof RuntimeException r ? r : new IllegalStateException(cause);
     }
 
-    /** Whether a call that ended like this may be repeated. */
+    /** Returns whether a call that failed with this status may be retried. */
     static boolean isRetryable(RpcStatus status) {
         return switch (status) {
             case UNREACHABLE, BUSY, DEADLINE, CANCELLED, NOT_LEADER -> true;

@@ -12,9 +12,10 @@ import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
 
 /**
- * Decodes the answer to one attempt on the event loop, where the order of messages is that of the
- * server. Drops the answer if the mount has learned of a later server since the attempt began: that
- * server does not know the leases in it.
+ * Performs one attempt of a call and decodes its reply on the event loop, where messages are
+ * handled in the order in which the server sent them. The reply is discarded if the mount has
+ * learned of a later server incarnation since the attempt began, because that server does not know
+ * the leases in the reply.
  */
 final class Arrival<Q extends Message, R extends Message> implements Consumer<RpcReply> {
     private final OpenSession session;
@@ -28,8 +29,11 @@ final class Arrival<Q extends Message, R extends Message> implements Consumer<Rp
     private @Nullable R message;
 
     /**
-     * @param replays whether the call may leave before the queue of a resumed session is answered
-     * @param isFresh false drops the answer
+     * Prepares one attempt.
+     *
+     * @param replays whether the call may be sent before the queued commands of a resumed session
+     *     have their replies
+     * @param isFresh returns false if the reply must be discarded
      */
     Arrival(
             OpenSession session,
@@ -55,7 +59,10 @@ final class Arrival<Q extends Message, R extends Message> implements Consumer<Rp
         }
     }
 
-    /** Sends the request once, and waits for the answer. UNREACHABLE when the answer is dropped. */
+    /**
+     * Sends the request once and waits for the reply. Fails with UNREACHABLE if the reply is
+     * discarded.
+     */
     R call(RpcCaller rpc, Supplier<Q> body, long timeoutMs) {
         Q request = isHeldBack ? null : body.get();
         if (request == null || session.incarnation() != incarnation) {

@@ -3,8 +3,8 @@ package org.keelfs.client.meta;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 
 /**
- * The commands of one SUBMIT. Each attempt asks again, because a suspension may have cancelled
- * some.
+ * Supplies the commands of one SUBMIT request. They are fetched anew for each attempt, because a
+ * suspension of the session may have cancelled some.
  */
 public interface BatchSource {
     /** Number of commands, the same for all attempts. */
@@ -13,7 +13,10 @@ public interface BatchSource {
     /** Adds the commands, and the marks for them. */
     void addTo(SubmitRequest.Builder request);
 
-    /** Whether the mount has decided these commands itself. They go first after a suspension. */
+    /**
+     * Returns whether these are queued commands that the mount has already executed locally. They
+     * are sent first after a suspension.
+     */
     default boolean isQueued() {
         return false;
     }
@@ -33,6 +36,9 @@ public interface BatchSource {
         return false;
     }
 
-    /** That repetition has its reply or a final refusal, or the session is over. */
+    /**
+     * Called when the background retry has received its reply or a final refusal, or the session
+     * has terminated.
+     */
     default void onSettled() {}
 }

@@ -3,9 +3,13 @@ package org.keelfs.client.meta;
 import java.util.TreeSet;
 import org.keelfs.base.Invariant;
 
-/** Numbers the commands of a session, and knows which are unanswered. Guarded by itself. */
+/**
+ * Assigns sequence numbers to the commands of a session and tracks which are awaiting a reply, so
+ * that the server can be told which commands will never be sent again. Guarded by this object's
+ * monitor.
+ */
 public final class CommandNumbers {
-    /** The first number of each unanswered batch. */
+    /** The first sequence number of each batch that is awaiting a reply. */
     private final TreeSet<Long> unanswered = new TreeSet<>();
 
     private long next = 1;
@@ -19,7 +23,7 @@ public final class CommandNumbers {
         return first;
     }
 
-    /** The batch is answered or given up. It will not be sent again. */
+    /** Records that a batch has its reply or was abandoned, and will not be sent again. */
     public synchronized void end(long first) {
         unanswered.remove(first);
     }

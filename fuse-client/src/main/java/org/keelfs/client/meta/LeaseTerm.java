@@ -3,15 +3,18 @@ package org.keelfs.client.meta;
 import java.util.concurrent.atomic.AtomicLong;
 import org.keelfs.base.Clock;
 
-/** The time for which a mount may use its leases. Thread-safe. */
+/**
+ * Tracks how long a mount may still use its leases. Each session renewal extends the term, which is
+ * measured with a clock that keeps running while the host sleeps. Thread-safe.
+ */
 public final class LeaseTerm {
-    /** The margin of the leases covers shorter sleeps of the host. */
+    /** Shortest host sleep that is reported. The lease margin covers shorter ones. */
     private static final long SLEEP_MIN_NS = 1_000_000_000L;
 
     private final Clock clock;
     private final long marginMs;
 
-    /** By {@link Clock#sinceBootNs}. */
+    /** The end of the term, as measured by {@link Clock#sinceBootNs}. */
     private final AtomicLong untilNs;
 
     private volatile long asleepBeforeNs;
@@ -23,15 +26,15 @@ public final class LeaseTerm {
         this.asleepBeforeNs = asleepNs();
     }
 
-    /** Negative after the end. */
+    /** Returns the remaining nanoseconds, which are negative once the term has expired. */
     public long leftNs() {
         return untilNs.get() - clock.sinceBootNs();
     }
 
     /**
-     * The server has confirmed the session. Answers may arrive out of order.
+     * Extends the term after the server has confirmed the session. Replies may arrive out of order.
      *
-     * @param askedNs when the mount asked, by {@link Clock#sinceBootNs}
+     * @param askedNs when the mount sent the request, as measured by {@link Clock#sinceBootNs}
      */
     public void extend(long askedNs, long termMs) {
         untilNs.accumulateAndGet(askedNs + (termMs - marginMs) * 1_000_000, Math::max);

@@ -43,9 +43,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A mount's session with the metadata server. The session repeats calls until their deadline, sends
- * commands exactly once, renews itself, and recovers when the session or the server's process ends.
- * Thread-safe; calls wait on virtual threads.
+ * A mount's session with the metadata server, through which its metadata calls pass. The session
+ * retries calls until their deadline, and numbers commands so that they are applied exactly once.
+ * It renews itself to keep the leases valid, and recovers when it is evicted or the server
+ * restarts, reporting such events to a {@link SessionListener}. Thread-safe; calls wait on virtual
+ * threads.
  */
 public final class MetadataSession implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(MetadataSession.class);
@@ -53,7 +55,7 @@ public final class MetadataSession implements AutoCloseable {
     /** Time between two checks whether a renewal is due. */
     private static final long TICK_MS = 500;
 
-    /** A call that makes sense in every session. */
+    /** Marks a call that is valid in any session. */
     private static final long ANY_SESSION = 0;
 
     /** Time for one attempt to renew. */
@@ -83,9 +85,11 @@ public final class MetadataSession implements AutoCloseable {
     private @Nullable ScheduledFuture<?> renewal;
 
     /**
-     * @param connect connects to the metadata server with a handler for what it calls
-     * @param side another connection to the metadata server, without long frames
-     * @param clock tells how long leases are good
+     * Connects to the metadata server, without opening the session yet.
+     *
+     * @param connect connects to the metadata server, given a handler for the server's requests
+     * @param side a second connection to the metadata server, which carries no large frames
+     * @param clock measures how long leases are valid
      * @param timer runs short tasks
      * @param blocking runs tasks that wait, each on a thread of its own
      */
@@ -153,14 +157,18 @@ public final class MetadataSession implements AutoCloseable {
         }
     }
 
-    /** Nanoseconds for which leases may still be used, also if the host sleeps, or 0. */
+    /**
+     * Returns the nanoseconds for which leases may still be used, or 0. Time during which the host
+     * sleeps is included in the elapsed time.
+     */
     public long leasesLeftNs() {
         OpenSession s = session;
         return s == null || s.isSuspended() || s.replaying ? 0 : Math.max(0, term.leftNs());
     }
 
     /**
-     * While commands from before a suspension are unanswered, all other calls and all leases wait.
+     * Sets whether commands from before a suspension are still awaiting replies. While they are,
+     * all other calls wait and no lease may be used.
      */
     public void setReplaying(boolean replaying) {
         current().replaying = replaying;
@@ -177,19 +185,20 @@ public final class MetadataSession implements AutoCloseable {
     }
 
     /**
-     * Repeats a call until an answer comes or the operation's deadline is over.
+     * Retries a call until a reply arrives or the operation's deadline has passed.
      *
-     * @param body makes the request of each attempt from the session's number
+     * @param body builds the request of each attempt from the session ID
      */
     public <Q extends Message, R extends Message> R call(Rpc<Q, R> method, Function<Long, Q> body) {
         return call(method, body, _ -> {}, ANY_SESSION);
     }
 
     /**
-     * The same, for an answer with leases.
+     * Retries a call whose reply may grant leases, until a reply arrives or the operation's
+     * deadline has passed.
      *
-     * @param onArrival takes the answer on the event loop, before any later message of the server
-     *     is handled; must not wait. Called again when a second attempt is answered too.
+     * @param onArrival receives the reply on the event loop, before any later message from the
+     *     server is handled; must not wait. Called again if a second attempt also gets a reply.
      */
     public <Q extends Message, R extends Message> R call(
             Rpc<Q, R> method, Function<Long, Q> body, Consumer<R> onArrival) {
@@ -203,12 +212,13 @@ public final class MetadataSession implements AutoCloseable {
         while (true) {
             requireAdmitted();
             OpenSession in = current();
-            // The next session must not end because the server does not know this one.
+            // Do not treat the next session as lost just because the server does not know this
+            // one.
             long id = within == ANY_SESSION ? in.id : within;
             long leftMs =
                     Math.clamp(
                             deadlines.leftNs(deadlineNs) / 1_000_000, 1, Deadlines.ATTEMPT_MAX_MS);
-            // A grant that has waited through a pause may be broken by now.
+            // A grant that was delayed by a pause may have been broken by now.
             boolean checked = config.resumable() && term.leftNs() > 0;
             try {
                 return new Arrival<>(
@@ -234,10 +244,10 @@ public final class MetadataSession implements AutoCloseable {
     }
 
     /**
-     * Repeats a call until an answer comes or the operation's deadline is over, but only while this
-     * session is the current one.
+     * Retries a call until a reply arrives or the operation's deadline has passed, but only while
+     * the given session is the current one.
      *
-     * @return null when the session has ended, and with it the subject of the call
+     * @return null if the session has terminated, which makes the call pointless
      */
     public <Q extends Message, R extends Message> @Nullable R callWithin(
             long sessionId, Rpc<Q, R> method, Q body) {
@@ -257,8 +267,8 @@ public final class MetadataSession implements AutoCloseable {
     }
 
     /**
-     * Sends one command or more, exactly once. Their results stand in their order, each with its
-     * own errno. The commands are durable then.
+     * Sends one or more commands exactly once. The results are in the order of the commands, each
+     * with its own errno. The commands are durable when this method returns.
      *
      * @param onArrival as for {@link #call}
      */
@@ -298,7 +308,7 @@ public final class MetadataSession implements AutoCloseable {
         }
     }
 
-    /** Whether the mount has ended its session. */
+    /** Returns whether the mount has closed its session. */
     public boolean isClosed() {
         return closed;
     }
@@ -309,12 +319,12 @@ public final class MetadataSession implements AutoCloseable {
     }
 
     /**
-     * Sends commands exactly once, however long it takes. Null: their session is over, or closing,
-     * and their outcome is unknown.
+     * Sends commands exactly once, however long it takes. Returns null if their session has
+     * terminated or is closing, in which case their outcome is unknown.
      *
      * @param onArrival as for {@link #call}
-     * @param refusedMaxMs after this time they end with EIO, if the server has answered each
-     *     attempt, and has done nothing
+     * @param refusedMaxMs time after which the commands fail with EIO, provided that the server has
+     *     replied to each attempt without applying them
      */
     public @Nullable List<CommandResult> submitUntilAnswered(
             long sessionId,
@@ -383,7 +393,7 @@ public final class MetadataSession implements AutoCloseable {
         return null;
     }
 
-    /** Inode numbers of the server's last answer. Some may be used already. */
+    /** Returns the inode numbers from the server's latest reply. Some may already be in use. */
     public InodePool inodePool() {
         return current().pool;
     }
@@ -397,8 +407,8 @@ public final class MetadataSession implements AutoCloseable {
     }
 
     /**
-     * Does not wait for a thread that is already handling this: the caller may hold a file that the
-     * other thread waits for.
+     * Replaces a session that the server no longer knows. Does not wait for a thread that is
+     * already doing so, because the caller may hold a file that the other thread is waiting for.
      */
     private void onSessionGone(long id) {
         if (!opening.tryLock()) {
@@ -480,8 +490,8 @@ public final class MetadataSession implements AutoCloseable {
     }
 
     /**
-     * Another server may answer now. The session asks at once, also while a renewal waits for the
-     * earlier server. Never waits.
+     * Renews the session immediately because a different server may now be serving it, even if
+     * another renewal is still waiting for the previous server. Never waits.
      */
     public void onServerChanged() {
         OpenSession s = session;
@@ -495,7 +505,10 @@ public final class MetadataSession implements AutoCloseable {
         renew(current());
     }
 
-    /** A restarted server answers BUSY. The next renewal shows whether it restarted. */
+    /**
+     * Starts a renewal after a BUSY reply. A restarted server replies BUSY, and the renewal shows
+     * whether there was a restart.
+     */
     private void noteBusy(RpcException e) {
         OpenSession s = session;
         if (e.status() == RpcStatus.BUSY && s != null && !closed) {
@@ -549,8 +562,8 @@ public final class MetadataSession implements AutoCloseable {
     }
 
     /**
-     * Reclaims leases and locks, and tells the server so. Runs beside the renewals, which show when
-     * the server restarts again.
+     * Reclaims leases and locks, and then tells the server that this is done. Runs concurrently
+     * with the renewals, which detect a further restart.
      */
     private void recover(OpenSession s) {
         Predicate<OpenSession> goesOn = open -> isCurrent(open.id) && !closed;
@@ -625,7 +638,10 @@ public final class MetadataSession implements AutoCloseable {
         return CompletableFuture.supplyAsync(() -> call(method, body), blocking);
     }
 
-    /** Ends the session cleanly. Its leases must be returned before, or need no hand-over. */
+    /**
+     * Closes the session cleanly. Its leases must either have been returned already or need no
+     * hand-over.
+     */
     @Override
     public void close() {
         OpenSession s = session;

@@ -18,12 +18,13 @@ import org.keelfs.wire.proto.MetadataProto.StatfsReply;
 import org.keelfs.wire.proto.MetadataProto.StatfsRequest;
 
 /**
- * Reads of the namespace at the metadata server. Errors of the file system stand in the replies.
+ * Read-only namespace calls to the metadata server. File system errors are returned in the replies.
  *
- * <p>{@code onArrival} takes an answer with leases, as for {@link MetadataSession#call}.
+ * <p>{@code onArrival} receives a reply that may grant leases, as for {@link MetadataSession#call}.
  *
- * @param settle sends the commands that this mount has already answered, so that a read sees them
- * @param settleOne the same for the commands that concern one inode
+ * @param settle sends the queued commands that this mount has already acknowledged to applications,
+ *     so that a read sees them
+ * @param settleOne sends only those queued commands that concern one inode
  */
 public record NamespaceClient(
         MetadataSession session, Runnable settle, Consumer<InodeId> settleOne) {
@@ -69,7 +70,7 @@ public record NamespaceClient(
         return session.call(Rpcs.STATFS, id -> StatfsRequest.newBuilder().setSession(id).build());
     }
 
-    /** The same, without a wait for queued commands or for the answer. */
+    /** Requests file system statistics without waiting for queued commands or for the reply. */
     public CompletableFuture<StatfsReply> statfsAsync() {
         return session.callAsync(
                 Rpcs.STATFS, id -> StatfsRequest.newBuilder().setSession(id).build());

@@ -12,7 +12,11 @@ import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
 
-/** One session as the server opened it, and what it has sent. */
+/**
+ * The state of one session with the metadata server: the parameters that the server returned when
+ * it opened the session, the numbering of its commands, and the progress of recovery after a server
+ * restart or a suspension. An incarnation is one start of a single server, or one term of a leader.
+ */
 public final class OpenSession {
     final long id;
     final VolumeInfo volume;
@@ -24,19 +28,22 @@ public final class OpenSession {
     /** Only one task at a time reclaims from a restarted server. */
     final AtomicBoolean recovering = new AtomicBoolean();
 
-    /** The highest incarnation of the server that has answered. */
+    /** The highest server incarnation that has replied. */
     private volatile long incarnation;
 
     /** The incarnation from which all leases and locks are reclaimed. */
     private volatile long reclaimedIncarnation;
 
-    /** From the newest answer. */
+    /** The inode numbers from the latest reply. */
     volatile InodePool pool;
 
-    /** Whether the server has suspended the session. No call leaves meanwhile. */
+    /** Whether the server has suspended the session. No call is sent while it is suspended. */
     private volatile boolean suspended;
 
-    /** Whether commands from before a suspension are unanswered. Only these leave meanwhile. */
+    /**
+     * Whether commands from before a suspension are awaiting replies. Only those commands are sent
+     * during that time.
+     */
     volatile boolean replaying;
 
     public OpenSession(OpenSessionReply reply) {
@@ -50,7 +57,10 @@ public final class OpenSession {
         pool = decode(reply.getInodePool());
     }
 
-    /** Whether a restarted server still waits for this session. */
+    /**
+     * Returns whether a restarted server is still waiting for this session to reclaim its leases
+     * and locks.
+     */
     boolean isBehind() {
         return reclaimedIncarnation != incarnation;
     }
@@ -59,7 +69,10 @@ public final class OpenSession {
         return incarnation;
     }
 
-    /** A renewal is answered. Returns whether it shows a later server, or a new suspension. */
+    /**
+     * Applies the reply to a renewal. Returns whether it reveals a later server incarnation or a
+     * new suspension.
+     */
     public synchronized boolean learn(RenewReply reply) {
         boolean later = reply.getServerIncarnation() > incarnation;
         if (later) {
@@ -82,8 +95,8 @@ public final class OpenSession {
     }
 
     /**
-     * Runs a short task, unless a later server is known. So the mount takes a grant either before
-     * its reclaim begins, or not at all. Returns whether the task ran.
+     * Runs a short task unless a later server incarnation is known, so that the mount accepts a
+     * grant either before its reclaim begins or not at all. Returns whether the task ran.
      */
     public synchronized boolean runAt(long expected, Runnable task) {
         if (incarnation != expected) {
@@ -93,7 +106,10 @@ public final class OpenSession {
         return true;
     }
 
-    /** A renewal. The server waits until it reads its own incarnation in one. */
+    /**
+     * Builds a renewal request. A restarted server waits until a renewal names its own incarnation
+     * as reclaimed.
+     */
     public RenewRequest.Builder renewal(long progress) {
         return RenewRequest.newBuilder()
                 .setSession(id)

@@ -24,8 +24,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A metadata server that has restarted, or has suspended the session. From it the mount reclaims
- * leases and locks. A timeout is no refusal. Thread-safe.
+ * Sends the calls with which the mount reclaims its leases and locks from a metadata server that
+ * has restarted or has suspended the session. An instance is bound to one server incarnation. Calls
+ * are retried until that incarnation replies or is replaced, because a timeout must not be mistaken
+ * for a refusal. Thread-safe.
  */
 public final class RestartedServer {
     private static final Logger LOG = LoggerFactory.getLogger(RestartedServer.class);
@@ -33,7 +35,10 @@ public final class RestartedServer {
     /** Time for one attempt. */
     private static final long ATTEMPT_MS = 5_000;
 
-    /** Questions on their way: enough to hide round trips, few beside other calls. */
+    /**
+     * Maximum number of concurrent requests: enough to hide round trips, but few compared with
+     * other calls.
+     */
     private static final int SIDE_BY_SIDE = 256;
 
     private final RpcCaller rpc;
@@ -46,6 +51,8 @@ public final class RestartedServer {
     private volatile List<InodeId> provisionalPins = List.of();
 
     /**
+     * Binds to the server incarnation that the session currently knows.
+     *
      * @param goesOn whether the session is still in use
      * @param onGone called when the server does not know the session
      */
@@ -66,7 +73,7 @@ public final class RestartedServer {
         this.pauses = pauses;
     }
 
-    /** Runs tasks that each ask one question, and waits for all of them. */
+    /** Runs tasks that each send one request, and waits for all of them. */
     public static void runAll(List<Runnable> tasks, Executor blocking) {
         for (int from = 0; from < tasks.size(); from += SIDE_BY_SIDE) {
             tasks.subList(from, Math.min(tasks.size(), from + SIDE_BY_SIDE)).stream()
@@ -81,19 +88,25 @@ public final class RestartedServer {
         return session.id;
     }
 
-    /** Number of the process. Every question carries it, so that no later process answers. */
+    /**
+     * Returns the incarnation of the server process. Every request carries it, so that a later
+     * process does not reply.
+     */
     public long incarnation() {
         return incarnation;
     }
 
-    /** Whether the reclaims have to stand between {@link #beginResume} and {@link #resume}. */
+    /**
+     * Returns whether the session was suspended, in which case the reclaims must be made between
+     * {@link #beginResume} and {@link #resume}.
+     */
     public boolean hasSuspended() {
         return hasSuspended;
     }
 
     /**
-     * Has the server recall these WRITE leases from other mounts. Returns false as {@link #ask}
-     * returns null.
+     * Asks the server to recall these WRITE leases from other mounts. Returns false in the cases in
+     * which {@link #ask} returns null.
      */
     public boolean beginResume(Collection<InodeId> needed) {
         ResumeReply reply = step(Rpcs.BEGIN_RESUME, needed);
@@ -114,7 +127,7 @@ public final class RestartedServer {
     /**
      * Ends the suspension.
      *
-     * @param dirty files with unsent bytes
+     * @param dirty files with dirty data
      */
     public void resume(Collection<InodeId> dirty) {
         var _ = step(Rpcs.RESUME, dirty);
@@ -134,10 +147,11 @@ public final class RestartedServer {
     }
 
     /**
-     * Asks until the server answers, however long that takes.
+     * Retries a request until the server replies, however long that takes.
      *
-     * @return null when this process will never answer: the session is over, or the server has
-     *     restarted again, and everything is reclaimed from its next process
+     * @return null if this server process will never reply, because the session has terminated or
+     *     because the server has restarted again and everything will be reclaimed from the next
+     *     process
      */
     public <Q extends Message, R extends Message> @Nullable R ask(Rpc<Q, R> method, Q question) {
         return ask(method, question, false);
@@ -187,7 +201,7 @@ public final class RestartedServer {
         return null;
     }
 
-    /** False: the session is over, or has to reclaim once more. */
+    /** Returns false if the session has terminated or must reclaim from a later incarnation. */
     public boolean isThere() {
         return goesOn.test(session) && session.incarnation() == incarnation;
     }

@@ -5,12 +5,15 @@ import java.util.concurrent.TimeUnit;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 
-/** The pauses between the attempts of calls. A new server ends them at once. Thread-safe. */
+/**
+ * Exponential backoff between the attempts of a call. All pauses are cut short when a new server is
+ * detected. Thread-safe.
+ */
 final class RetryPauses {
     /** First pause before a call is repeated. It doubles up to {@link #LONGEST_MS}. */
     private static final long FIRST_MS = 20;
 
-    /** A restarted server is found within this time. */
+    /** Longest pause, which bounds the time to discover a restarted server. */
     private static final long LONGEST_MS = 500;
 
     private volatile CountDownLatch wakeUp = new CountDownLatch(1);
@@ -18,7 +21,7 @@ final class RetryPauses {
 
     /** The pauses of one call. Confined to the caller's thread. */
     final class Series {
-        /** Taken before each attempt: a wake-up during the attempt counts too. */
+        /** Read before each attempt, so that a wake-up during the attempt is not missed. */
         private CountDownLatch seen = wakeUp;
 
         private long nextMs = FIRST_MS;
@@ -33,7 +36,7 @@ final class RetryPauses {
         }
     }
 
-    /** Begins before the first attempt of a call. */
+    /** Starts a series of pauses. Must be called before the first attempt of a call. */
     Series begin() {
         return new Series();
     }

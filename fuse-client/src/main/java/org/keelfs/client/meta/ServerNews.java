@@ -5,7 +5,9 @@ import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.proto.QuotaProto.QuotaNoticeReply;
 
-/** The metadata server's last report on its disk and on quotas. Thread-safe. */
+/**
+ * What the metadata server last reported about its disk space and the volume's quotas. Thread-safe.
+ */
 public final class ServerNews {
     private volatile boolean diskFull;
     private volatile boolean hasQuotas;
@@ -13,7 +15,8 @@ public final class ServerNews {
     private volatile long quotaNotices;
 
     /**
-     * An answer without quotas may be older than a notice. So only {@link #onNoQuotas} ends them.
+     * Applies the flags of a reply. A reply that reports no quotas may be older than a quota
+     * notice, so only {@link #onNoQuotas} clears that flag.
      */
     void learn(boolean nowDiskFull, boolean nowHasQuotas) {
         diskFull = nowDiskFull;
@@ -38,9 +41,9 @@ public final class ServerNews {
     }
 
     /**
-     * The server has answered that the volume has no quota.
+     * Records the server's reply that the volume has no quota.
      *
-     * @param noticesBefore {@link #quotaNotices} before the question
+     * @param noticesBefore the value of {@link #quotaNotices} before the request
      */
     public synchronized void onNoQuotas(long noticesBefore) {
         if (quotaNotices == noticesBefore) {
@@ -49,13 +52,15 @@ public final class ServerNews {
     }
 
     /**
+     * Sets the listener for quota changes.
+     *
      * @param action runs after each change of a quota, and may wait
      */
     public void onQuotaChange(Runnable action) {
         onQuotaChange = action;
     }
 
-    /** Answers a QUOTA_NOTICE. Waits. */
+    /** Handles a QUOTA_NOTICE and replies to it. Waits. */
     void onQuotaNotice(RpcRequest notice) {
         synchronized (this) {
             quotaNotices++;
@@ -69,14 +74,17 @@ public final class ServerNews {
         }
     }
 
-    /** The mount may have missed a QUOTA_NOTICE. Waits. */
+    /**
+     * Runs the quota listener after the session has resumed, because the mount may have missed a
+     * QUOTA_NOTICE. Waits.
+     */
     void onResumed() {
         try {
             if (hasQuotas) {
                 onQuotaChange.run();
             }
         } catch (FsException _) {
-            // The old answers are forgotten all the same.
+            // The stale quota replies are discarded even so.
         }
     }
 }

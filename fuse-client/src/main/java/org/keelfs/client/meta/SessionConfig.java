@@ -1,14 +1,14 @@
 package org.keelfs.client.meta;
 
 /**
- * Times and names for calls to the metadata server.
+ * The settings of a session with the metadata server.
  *
- * @param volume name
+ * @param volume the name of the volume
  * @param mountId stable identity of the mount, 16 bytes
- * @param operationTimeoutMs deadline of an operation of the kernel; then EIO
- * @param leaseMarginMs the most that clocks drift apart in a lease term; leases end this much
- *     earlier here
- * @param resumable whether the server shall suspend the session instead of evicting it
+ * @param operationTimeoutMs time after which an operation from the kernel fails with EIO
+ * @param leaseMarginMs maximum clock drift during a lease term; leases expire this much earlier on
+ *     the mount
+ * @param resumable whether the server should suspend the session instead of evicting it
  */
 public record SessionConfig(
         String volume,

@@ -4,7 +4,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.rpc.Rpc;
 
-/** EIO for a call that only its own session could make. That session was evicted. */
+/** EIO for a call that was bound to one session, which has been evicted. */
 final class SessionGoneException extends FsException {
     private static final long serialVersionUID = 1L;
 

@@ -20,12 +20,12 @@ public interface SessionListener {
     /** The report that each renewal carries to the server. Never waits. */
     MountReport report();
 
-    /** The server has answered the renewal with this report. Never waits. */
+    /** Called when the server has replied to the renewal that carried this report. Never waits. */
     default void onReported(MountReport report) {}
 
     /**
-     * The server names the newest keys of a private volume, before any lease is extended.
-     * Generation 0 is no news.
+     * Delivers the newest keys of a private volume, before any lease is extended. Generation 0
+     * means that there is nothing new.
      */
     default void onKeys(NewestKeys keys) {}
 
@@ -41,10 +41,10 @@ public interface SessionListener {
      */
     void onRecalls(List<Recall> recalls);
 
-    /** Answers SYNC_MOUNT or YIELD. Called on the event loop; must not wait. */
+    /** Handles a SYNC_MOUNT or YIELD request. Called on the event loop; must not wait. */
     void onSnapshotStep(RpcRequest request);
 
-    /** News about file locks. Called on a virtual thread of its own. */
+    /** Delivers a notice about file locks. Called on a virtual thread of its own. */
     void onLockNotice(LockNoticeRequest notice);
 
     /**
@@ -54,7 +54,8 @@ public interface SessionListener {
     void onSessionLost();
 
     /**
-     * The host was suspended. The kernel's timeouts stood still meanwhile, but the leases did not.
+     * Called after the host has slept. The kernel's cache timeouts did not advance during that
+     * time, but the lease term did.
      */
     void onSuspended();
 
@@ -68,8 +69,8 @@ public interface SessionListener {
     byte[] onIdentityInUse(String message);
 
     /**
-     * The server has restarted, or has suspended the session. Leases and locks must be reclaimed.
-     * Called again when either happens meanwhile.
+     * The server has restarted, or has suspended the session, so leases and locks must be
+     * reclaimed. Called again if either happens during the reclaim.
      */
     void onServerRestarted(RestartedServer server);
 }

@@ -22,11 +22,16 @@ final class SessionOpener {
     private final Runnable pause;
     private byte[] mountId;
 
-    /** Of the first session; 0 before it. A later volume of the same name has another key. */
+    /**
+     * The volume ID of the first session, or 0 before it. A later volume with the same name has a
+     * different key.
+     */
     private int volumeId;
 
     /**
-     * @param pause before another attempt
+     * Creates the opener for one mount.
+     *
+     * @param pause waits before another attempt
      */
     SessionOpener(
             SessionConfig config,
@@ -56,7 +61,7 @@ final class SessionOpener {
             throw new FsException(Errno.of(reply.getErrno()), reply.getMessage());
         }
         if (volumeId != 0 && volumeId != reply.getVolume().getId()) {
-            // The name changed hands while the server opened the session.
+            // The name was reassigned to another volume while the server opened the session.
             throw new FsException(Errno.ENODEV, "the volume '" + config.volume() + "' was removed");
         }
         listener.onKeys(reply.getKeys());
@@ -83,7 +88,8 @@ final class SessionOpener {
                         "metadata server, OPEN_SESSION");
 
             } catch (RpcException e) {
-                // No majority answers. A running mount waits for one, and a command says so.
+                // No majority is reachable. A running mount waits for one, but a command reports
+                // it.
                 if (e.status() == RpcStatus.NOT_LEADER && volumeId == 0) {
                     throw new FsException(Errno.EIO, String.valueOf(e.getMessage()), e);
                 }

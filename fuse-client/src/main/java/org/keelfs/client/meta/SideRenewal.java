@@ -7,9 +7,9 @@ import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.Rpcs;
 
 /**
- * Renews a session over a second connection, while the usual renewal waits behind long frames. It
- * only takes new keys, and extends the term. Recalls, restarts and the end of the session stay with
- * the session's own connection. Thread-safe; never blocks.
+ * Renews a session over a second connection while the regular renewal is stuck behind large frames.
+ * It only picks up new keys and extends the lease term. Recalls, restarts and the termination of
+ * the session are still handled on the session's own connection. Thread-safe; never blocks.
  */
 final class SideRenewal {
     private final RpcCaller side;
@@ -33,8 +33,8 @@ final class SideRenewal {
     }
 
     /**
-     * Sends a renewal, unless one is under way. Its timeout is the whole term: in the queue of a
-     * modem a packet can wait for seconds, and a late answer still counts.
+     * Sends a renewal, unless one is in flight. Its timeout is the whole lease term, because a
+     * packet can wait for seconds in a modem's queue and a late reply is still valid.
      */
     void renew(OpenSession session, long progress) {
         if (!underWay.compareAndSet(false, true)) {

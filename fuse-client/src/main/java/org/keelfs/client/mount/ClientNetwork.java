@@ -11,12 +11,17 @@ import org.keelfs.wire.proto.MetadataProto.MountNetwork;
 
 /** Makes the connections of a client. */
 final class ClientNetwork {
-    /** One event loop encrypts all frames of a connection. So more loops need more connections. */
+    /**
+     * Connections to each storage node. One event loop encrypts all frames of a connection, so
+     * using more loops requires more connections.
+     */
     private static final int NODE_CONNECTIONS = Math.max(2, RpcConfig.DEFAULT.eventLoops() / 2);
 
     private ClientNetwork() {}
 
     /**
+     * Creates the RPC transport of a client.
+     *
      * @throws IOException when the certificate cannot be used
      */
     static RpcTransport transport(TlsIdentity identity, MountConfig config) throws IOException {

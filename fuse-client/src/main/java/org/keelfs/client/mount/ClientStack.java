@@ -79,24 +79,29 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * All parts of a client except the kernel adapter: session, leases, caches, data path and the VFS
- * core. A mount adds an adapter. The command line uses the client without one.
+ * Builds and owns all parts of a client except the kernel adapter: session, leases, caches, data
+ * path and the VFS core. It connects the parts, runs their periodic tasks, forwards session events
+ * to them, and closes them in reverse order. A mount adds a kernel adapter on top, while the
+ * command line uses the client without one.
  */
 public final class ClientStack implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ClientStack.class);
 
     private static final int DIRECTORIES_MAX = 20_000;
 
-    /** Time for the kernel to send mapped pages when a mount in use ends. */
+    /**
+     * Seconds allowed for the kernel to write back mapped pages when a mount is shut down while in
+     * use.
+     */
     private static final int STORES_S = 5;
 
     /** Shutting down gives up after this time without progress. {@code down} relies on it. */
     private static final int STUCK_S = 30;
 
-    /** Pause between probes of nodes that do not answer. */
+    /** Seconds between probes of unresponsive storage nodes. */
     private static final int PROBE_S = 3;
 
-    /** Pause between looks at operations that wait. */
+    /** Interval between checks of waiting operations. */
     private static final long INSPECTION_NS = 1_000_000_000L;
 
     /** Time for the server to name the mounts that block this one. */
@@ -115,7 +120,7 @@ public final class ClientStack implements AutoCloseable {
     private final MetadataSession session;
     private final KeyKeeper keeper;
 
-    /** For calls that must not wait behind those of programs. */
+    /** Connection for calls that must not queue behind those of applications. */
     private final RpcCaller control;
 
     private final Leases leases;
@@ -134,13 +139,15 @@ public final class ClientStack implements AutoCloseable {
     private final MountConfig config;
 
     /**
-     * The session sends events from its start. The session has no leases before the constructor has
-     * ended.
+     * Whether the constructor has finished. The session delivers events before that, but has no
+     * leases until then.
      */
     private volatile boolean serving;
 
     /**
-     * @param closers gets each opened part, so that the caller can close them after a failure
+     * Builds and connects all parts.
+     *
+     * @param closers receives each opened part, so that the caller can close them after a failure
      */
     private ClientStack(
             MountConfig config,
@@ -260,27 +267,28 @@ public final class ClientStack implements AutoCloseable {
     }
 
     /**
-     * {@link #open(MountConfig, ClientKind, String, Activity, KernelCache, Jobs)} for a command.
+     * Opens a client for a command, as {@link #open(MountConfig, ClientKind, String, Activity,
+     * KernelCache, Jobs)} does.
      *
-     * @param purpose stands in the place of the mounted directory in {@code keelfs status}
+     * @param purpose shown in place of the mounted directory in {@code keelfs status}
      */
     public static ClientStack open(MountConfig config, String purpose) {
         return open(config, ClientKind.COMMAND, purpose);
     }
 
-    /** The same for any client without an adapter. */
+    /** Opens a client of the given kind without a kernel adapter. */
     public static ClientStack open(MountConfig config, ClientKind kind, String purpose) {
         return open(config, kind, purpose, new Activity(List::of), KernelCache.NONE, Jobs.none());
     }
 
     /**
-     * Connects and opens the volume. Throws an FsException with a message of one line, and leaves
-     * nothing behind.
+     * Connects and opens the volume. On failure, closes everything that was opened and throws an
+     * FsException with a one-line message.
      *
-     * @param directory where the volume is mounted, for people
-     * @param activity of the adapter
+     * @param directory where the volume is mounted, for display to users
+     * @param activity the adapter's activity
      * @param kernel the adapter's view of the kernel's caches
-     * @param jobs of the processes that use the adapter
+     * @param jobs the jobs of the processes that use the adapter
      */
     public static ClientStack open(
             MountConfig config,
@@ -373,7 +381,7 @@ public final class ClientStack implements AutoCloseable {
         locks.events().sweep();
     }
 
-    /** Asks the server which mounts block this one. Null: the server does not answer. */
+    /** Asks the server which mounts block this one. Returns null if the server does not respond. */
     private @Nullable ExplainReply othersInTheWay() {
         try {
             var question = ExplainRequest.newBuilder().setSession(session.id()).build();
@@ -383,17 +391,17 @@ public final class ClientStack implements AutoCloseable {
         }
     }
 
-    /** {@link RpcTransport#quicFailure}. */
+    /** Returns the result of {@link RpcTransport#quicFailure}. */
     public @Nullable String quicFailure() {
         return transport.quicFailure();
     }
 
-    /** Tells what happens on this mount. */
+    /** Returns the inspector that reports this mount's activity. */
     public MountInspector inspector() {
         return inspector;
     }
 
-    /** {@link PlainNames#path}. */
+    /** Returns the path of an inode, as {@link PlainNames#path} does. */
     String path(InodeId inode) {
         return plainNames.path(inode);
     }
@@ -412,7 +420,10 @@ public final class ClientStack implements AutoCloseable {
         return new VolumeSnapshots(session, plainNames);
     }
 
-    /** For the operations that {@link FileSystem} lacks. Takes no plain names. */
+    /**
+     * Returns the layer that offers the operations that {@link FileSystem} lacks. It does not
+     * accept plaintext names.
+     */
     public CheckedFileSystem checked() {
         return checked;
     }
@@ -431,17 +442,19 @@ public final class ClientStack implements AutoCloseable {
         return vfs;
     }
 
-    /** A number that grows while dirty bytes move. */
+    /** Returns a counter that increases while write-back makes progress. */
     public long writeBackSteps() {
         return data.statistics().writeBackSteps();
     }
 
-    /** The file system for mounts, commands and block devices. It takes plain names. */
+    /**
+     * Returns the file system for mounts, commands and block devices. It accepts plaintext names.
+     */
     public FileSystem fileSystem() {
         return blockParts.files();
     }
 
-    /** The decorators around the checks of rights, from the inside out. */
+    /** Wraps the permission-checking layer in its decorators, from the inside out. */
     private FileSystem decorated() {
         var audited = new AuditedFileSystem(checked, accesses, vfs::in);
         var guarded = new ReadOnlySnapshots(audited, vfs::in);
@@ -575,8 +588,8 @@ public final class ClientStack implements AutoCloseable {
     }
 
     /**
-     * {@link org.keelfs.client.vfs.FinalFlush#flushMappedPages}. Gives up after {@value #STORES_S}
-     * s.
+     * Runs {@link org.keelfs.client.vfs.FinalFlush#flushMappedPages}, and gives up after {@value
+     * #STORES_S} s.
      */
     void flushMappedPages() {
         var done = blocking.submit(() -> vfs.finalFlush().flushMappedPages());
@@ -641,8 +654,8 @@ public final class ClientStack implements AutoCloseable {
     }
 
     /**
-     * Ends the session at once, for a process that is being stopped. Unsent changes are lost. Other
-     * mounts then need not wait until the leases expire.
+     * Closes the session immediately, for a process that is being stopped, so that other mounts
+     * need not wait for the leases to expire. Pending changes are lost.
      */
     public void abandon() {
         if (!session.isClosed()) {
@@ -650,7 +663,10 @@ public final class ClientStack implements AutoCloseable {
         }
     }
 
-    /** A mount may run for longer than a certificate is good. */
+    /**
+     * Starts automatic certificate renewal, because a mount may run for longer than its certificate
+     * is valid.
+     */
     private void keepCertificate() {
         var renewer =
                 new CertificateRenewer(

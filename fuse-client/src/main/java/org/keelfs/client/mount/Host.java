@@ -6,7 +6,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Objects;
 
-/** Tells which mounts share their process ids with this one. */
+/**
+ * Identifies the local host and process, for example to tell which mounts share a process ID space
+ * with this one.
+ */
 final class Host {
     private static final Path BOOT = Path.of("/proc/sys/kernel/random/boot_id");
     private static final Path PID_NAMESPACE = Path.of("/proc/self/ns/pid");
@@ -22,7 +25,10 @@ final class Host {
         }
     }
 
-    /** The same number for all mounts of one host since its boot, in one pid namespace. */
+    /**
+     * Returns a number that is equal for all mounts in one PID namespace of one host, until the
+     * host reboots.
+     */
     static int number() {
         try {
             String boot = Files.readString(BOOT).strip();

@@ -22,7 +22,11 @@ import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Opens the keys of a client's volume, and follows their generations. Thread-safe. */
+/**
+ * Unlocks the encryption keys of a client's volume, with the volume's password or, for a private
+ * volume, with the user's secret. It then picks up each new key generation that the server
+ * announces. Thread-safe.
+ */
 final class KeyKeeper {
     private static final int PASSWORD_BYTES_MAX = 4096;
 
@@ -38,10 +42,11 @@ final class KeyKeeper {
     private final VolumeKeys keys;
 
     /**
-     * Opens the keys. EKEYREJECTED for keys that this client cannot open, or must not use.
+     * Unlocks the keys. Fails with EKEYREJECTED for keys that this client cannot unlock or must not
+     * use.
      *
-     * @param password of the volume, or the text of a {@link SlotSecret}
-     * @param server fetches her slot of a private volume
+     * @param password the volume's password, or the text of a {@link SlotSecret}
+     * @param server fetches the user's key slot of a private volume
      */
     KeyKeeper(SeenKeys seen, byte[] password, VolumeInfo info, Supplier<ReadKeysReply> server) {
         this.volume = seen.volume();

@@ -36,8 +36,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Stores the unsent bytes of an evicted mount as sparse files in lost+found/HOST-TIME, with the
- * rights of its next session. One thread does the work. A file gets its name when it is durable.
+ * Rescues the dirty data of an evicted mount, which can no longer be written to the original files.
+ * The data is stored as sparse files in lost+found/HOST-TIME, with the permissions of the mount's
+ * next session. A single thread does the work. A file is linked into its directory only once it is
+ * durable.
  */
 final class LostAndFound {
     private static final Logger LOG = LoggerFactory.getLogger(LostAndFound.class);
@@ -49,7 +51,10 @@ final class LostAndFound {
             DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss'Z'", Locale.ROOT)
                     .withZone(ZoneOffset.UTC);
 
-    /** The old directories protected the file too. So only one user may enter the new ones. */
+    /**
+     * Only one user may enter the new directories, because the original directories also protected
+     * the file.
+     */
     private static final int DIRECTORY_MODE = 0700;
 
     private static final int FILE_MODE = 0600;
@@ -62,18 +67,18 @@ final class LostAndFound {
     /** Files that are lost within this time share a directory. */
     private static final Duration TOGETHER = Duration.ofSeconds(10);
 
-    /** Pause after a server has not answered. */
+    /** Delay before a retry after a server has not responded. */
     private static final Duration RETRY = Duration.ofSeconds(2);
 
-    /** Time for the rest when the mount ends. {@code down} has no more to spare. */
+    /** Time allowed for the remaining files at unmount. {@code down} has no more to spare. */
     private static final Duration END = Duration.ofSeconds(5);
 
     private static final Duration POLL = Duration.ofMillis(20);
 
-    /** So many ranges fit into an extended attribute. SEEK_DATA finds all. */
+    /** Number of ranges that fit into an extended attribute. SEEK_DATA still finds all of them. */
     private static final int RANGES_MAX = 1_500;
 
-    /** Leaves room for two numbers in the new name. */
+    /** Longest original name that is reused, which leaves space for two numbers in the new name. */
     private static final int OLD_NAME_BYTES_MAX = 200;
 
     private final ClientStack stack;
@@ -86,7 +91,10 @@ final class LostAndFound {
     /** The time in the name of the latest directory. Confined to the thread. */
     private Instant evicted = Instant.EPOCH;
 
-    /** Kept while it works, so that the files share a directory. Confined to the thread. */
+    /**
+     * Random suffix for a directory name that is taken. It is reused for as long as it works, so
+     * that the files share a directory. Confined to the thread.
+     */
     private int suffix = random.nextInt();
 
     /** A directory and its path for the log. */
@@ -132,7 +140,10 @@ final class LostAndFound {
         }
     }
 
-    /** Returns false when the file needs another attempt: a missing answer is no refusal. */
+    /**
+     * Saves a file, and returns false if it needs another attempt. A missing reply is not treated
+     * as a refusal.
+     */
     private boolean tryKeep(LostFiles.LostFile file) {
         String path = stack.path(file.inode());
         try {
@@ -159,7 +170,7 @@ final class LostAndFound {
 
     /** Returns the path of the new file. */
     private String keep(LostFiles.LostFile file, String path) {
-        // This call waits for the next session, whose rights count.
+        // This call waits for the next session, whose permissions apply.
         var _ = files.getAttributes(call(Caller.ROOT), InodeId.ROOT);
         Call call = call(writer(file.known()));
         if (file.time().isAfter(evicted.plus(TOGETHER))) {
@@ -193,8 +204,9 @@ final class LostAndFound {
     }
 
     /**
-     * A limited host acts as the owner of the file. It would otherwise act as nobody, whose files
-     * many users can read. The calls of a person always have her as their caller.
+     * Returns the identity under which a file is saved. An unprivileged host acts as the owner of
+     * the file, because it would otherwise act as nobody, whose files many users can read. The
+     * calls of a user's mount always run as that user.
      */
     private Caller writer(@Nullable Attributes known) {
         SessionRights rights = files.rights();
@@ -276,7 +288,10 @@ final class LostAndFound {
         }
     }
 
-    /** A file that exceeds its owner's quota stays root's. */
+    /**
+     * Changes the owner to that of the original file. A file that would exceed that owner's quota
+     * remains owned by root.
+     */
     private void giveToOwner(Call call, InodeId inode, Attributes old) {
         try {
             var _ = files.setAttributes(call, inode, AttributeChange.ofOwner(old.uid(), old.gid()));
@@ -287,14 +302,17 @@ final class LostAndFound {
         }
     }
 
-    /** The old number of the file and its last name. */
+    /** Builds the new name from the file's old inode number and its last known name. */
     private static String name(InodeId inode, String path) {
         String old = path.substring(path.lastIndexOf('/') + 1);
         boolean fits = path.startsWith("/") && Name.of(old).length() <= OLD_NAME_BYTES_MAX;
         return Long.toUnsignedString(inode.value()) + (fits ? "-" + old : "");
     }
 
-    /** Replaces no file: the same file may be lost twice. */
+    /**
+     * Links the file under an unused name. An existing file is never replaced, because the same
+     * file may be lost twice.
+     */
     private Name link(Call call, InodeId inode, InodeId directory, String wanted) {
         for (int count = 1; ; count++) {
             Name name = Name.of(count == 1 ? wanted : wanted + "." + count);
@@ -311,7 +329,10 @@ final class LostAndFound {
         }
     }
 
-    /** The kernel has not made this change, and no recall tells it. */
+    /**
+     * Invalidates the kernel's cache of a directory, because the change did not go through the
+     * kernel and no recall will report it.
+     */
     private void tellKernel(InodeId directory, Name name) {
         boolean _ = kernel.invalidateData(directory, 0, 0);
         kernel.expireNames(directory, List.of(name));

@@ -35,8 +35,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Composition root of a mount: runs a {@link ClientStack} behind an adapter until its end. SIGTERM
- * and SIGINT unmount, write everything back, and end the process.
+ * Composition root of a mount: runs a {@link ClientStack} behind a kernel adapter until the file
+ * system is unmounted. On SIGTERM or SIGINT it unmounts, writes everything back, and exits.
  */
 public final class Mount {
     private static final Logger LOG = LoggerFactory.getLogger(Mount.class);
@@ -48,8 +48,8 @@ public final class Mount {
     public static final int UNSAVED = 3;
 
     /**
-     * Time for a clean end. {@code down} returns within a minute, whatever is dead, and stops the
-     * servers afterwards.
+     * Seconds allowed for a clean shutdown. {@code down} returns within a minute whatever has
+     * failed, and stops the servers afterwards.
      */
     private static final int STOP_S = 42;
 
@@ -69,7 +69,7 @@ public final class Mount {
     private Mount() {}
 
     /**
-     * Mounts and serves until the file system is unmounted or a signal comes. Returns the exit
+     * Mounts and serves until the file system is unmounted or a signal arrives. Returns the exit
      * code.
      *
      * @param onReady runs when the mount can be used
@@ -121,7 +121,7 @@ public final class Mount {
             DaemonProcess.onHangUp(() -> {});
             onReady.run();
             while (!mount.awaitEnd(POLL)) {
-                // The mount's own threads serve.
+                // The mount's own threads serve the requests.
             }
             LOG.info("Unmounted {}", dir);
             lostAndFound.stop();
@@ -174,7 +174,7 @@ public final class Mount {
                         Errno.EACCES,
                         "not the owner of the mount");
                 if (question.toString().equals(MountInspector.CLUSTER)) {
-                    // The asking command is about to use the path in /proc/mounts.
+                    // The requesting command is about to use the path in /proc/mounts.
                     subtree.requireUnmoved(stack.fileSystem());
                 }
                 if (question.toString().startsWith(MountInspector.JOBS)) {
@@ -234,7 +234,7 @@ public final class Mount {
             int[] code) {
         stopping.set(true);
         try {
-            // umount(2) waits for mapped pages, and these may wait for silent servers.
+            // umount(2) waits for mapped pages, which may in turn wait for unresponsive servers.
             if (mount.isMounted()
                     && !Thread.ofPlatform()
                             .daemon()

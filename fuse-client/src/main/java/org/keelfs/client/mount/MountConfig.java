@@ -154,7 +154,10 @@ public record MountConfig(
         inodesMax = inodesMax == 0 ? Math.min(100_000, heap / 4 / INODE_BYTES) : inodesMax;
     }
 
-    /** Gives this process the memory of these settings, or refuses them: {@link HeapLimit}. */
+    /**
+     * Applies the memory limits of these settings to this process, or rejects the settings ({@link
+     * HeapLimit}).
+     */
     public void applyMemoryLimits() throws IOException {
         HeapLimit.apply(heapMib, writeBufferBytes + cleanCacheBytes);
         HeapLimit.requireMemory(writeBufferBytes + cleanCacheBytes + DataConfig.OTHER_BYTES);
@@ -219,8 +222,8 @@ public record MountConfig(
     }
 
     /**
-     * The timeout of operations. The adapter jnr cannot end the wait of a killed program, so it has
-     * a limit.
+     * Returns the timeout of operations. The jnr adapter has a finite default, because it cannot
+     * interrupt the wait of a killed application.
      */
     long timeoutMs(ClientKind kind) {
         if (operationTimeoutMs != 0) {

@@ -17,8 +17,9 @@ import org.keelfs.base.FsException;
 import org.keelfs.wire.MessageLimits;
 
 /**
- * The stable identity of a mount, with a lock. The holder of the lock knows that an earlier process
- * has ended, and may have its session evicted at once (DESIGN, "Leases").
+ * The persistent identity of a mount, kept in its state directory and protected by a lock file. The
+ * holder of the lock knows that any earlier process with this identity has exited, and may
+ * therefore have that process's session evicted immediately (DESIGN, "Leases").
  */
 final class MountIdentity implements AutoCloseable {
     private static final int ID_BYTES = MessageLimits.MOUNT_ID_BYTES_MAX;
@@ -54,10 +55,13 @@ final class MountIdentity implements AutoCloseable {
         }
     }
 
-    /** The running process keeps its identity and its session. The next process gets new ones. */
+    /**
+     * Detaches the running process from the state directory. It keeps its identity and its session,
+     * and the next process gets new ones.
+     */
     static void disown(Path stateDir) throws IOException {
-        // In this order: the next holder of the lock would have the session of the identity
-        // evicted.
+        // Delete the identity first. Otherwise the next holder of the lock would have this
+        // identity's session evicted.
         Files.deleteIfExists(stateDir.resolve("mount.id"));
         Files.deleteIfExists(stateDir.resolve("mount.lock"));
     }

@@ -36,11 +36,11 @@ final class MountMetrics {
     private MountMetrics() {}
 
     /**
-     * Serves on 127.0.0.1 as soon as the port is free. The last mount keeps it while it serves a
-     * container.
+     * Serves the metrics on 127.0.0.1 as soon as the port is free. The previous mount keeps the
+     * port for as long as it still serves a container.
      *
-     * @param port 0: none
-     * @return ends the service
+     * @param port the port, or 0 to serve no metrics
+     * @return an action that stops the service
      */
     static Runnable serve(int port, Meters meters, ScheduledExecutorService timer) {
         if (port == 0) {

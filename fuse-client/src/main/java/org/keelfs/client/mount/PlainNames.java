@@ -19,8 +19,8 @@ import org.keelfs.process.Diagnosis;
 import org.keelfs.wire.proto.MetadataProto.DiagnoseReply;
 
 /**
- * Decides where the plain names of a volume appear. Those of a private volume never leave this
- * host. Thread-safe.
+ * Controls where the plaintext file names of a volume appear in messages and diagnostics. Those of
+ * a private volume never leave this host. Thread-safe.
  */
 final class PlainNames {
     private final VolumeKeys keys;
@@ -38,7 +38,10 @@ final class PlainNames {
         return cache.path(inode, shown);
     }
 
-    /** The same with both the path and the number. */
+    /**
+     * Returns the last known path of an inode together with its number, or only the number if no
+     * path is known.
+     */
     String describe(InodeId inode) {
         String path = path(inode);
         return path.startsWith("/") ? path + " (" + inode + ")" : path;
@@ -52,7 +55,10 @@ final class PlainNames {
         return keys.isPrivate() && !directory.startsWith("/") ? "(command)" : directory;
     }
 
-    /** The answer to DIAGNOSE. Waits and log lines may have plain names. */
+    /**
+     * Builds the reply to DIAGNOSE. Waits and log lines are omitted for a private volume, because
+     * they may contain plaintext names.
+     */
     DiagnoseReply diagnosis(MountConfig config, Meters meters, MountInspector inspector) {
         var more = new TreeMap<String, String>();
         more.put("metrics.txt", meters.scrape());
@@ -71,7 +77,7 @@ final class PlainNames {
         }
     }
 
-    /** A name that does not decrypt becomes "?". */
+    /** Returns a decoder for stored paths, in which a name that cannot be decrypted becomes "?". */
     PathDecoder decoder() {
         return new PathDecoder(shown);
     }

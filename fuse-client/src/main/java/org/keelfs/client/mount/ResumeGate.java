@@ -29,7 +29,7 @@ import org.slf4j.LoggerFactory;
 final class ResumeGate {
     private static final Logger LOG = LoggerFactory.getLogger(ResumeGate.class);
 
-    /** Pause between two rounds of probes, unless a node answers sooner. */
+    /** Delay between two rounds of probes, unless a node responds sooner. */
     private static final long RETRY_MS = 1_000;
 
     private final NodeConnections nodes;
@@ -41,14 +41,18 @@ final class ResumeGate {
         this.data = data;
     }
 
-    /** What all programs of this mount are waiting for, or null. Any thread. */
+    /**
+     * Describes what all applications on this mount are waiting for, or returns null. May be called
+     * from any thread.
+     */
     @Nullable String waitsFor() {
         return waitsFor;
     }
 
     /**
-     * Probes nodes until the server needs no further ones, or this attempt to resume is over. The
-     * server is asked in every round, because nodes may move, fail or be replaced meanwhile.
+     * Probes storage nodes until the server requires no further ones, or this attempt to resume is
+     * over. The server is asked in every round, because nodes may move, fail or be replaced in the
+     * meantime.
      */
     void await(RestartedServer server) {
         Set<Integer> reached = ConcurrentHashMap.newKeySet();
@@ -85,7 +89,10 @@ final class ResumeGate {
         }
     }
 
-    /** The nodes that the mount has yet to reach. None if the server is too old to say. */
+    /**
+     * Returns the nodes that the mount has yet to reach. The list is empty if the server is too old
+     * to support the request.
+     */
     private List<Replica> ask(RestartedServer server, Set<Integer> reached) {
         List<DirtyChunk> chunks =
                 data.dirtyInodes().stream()

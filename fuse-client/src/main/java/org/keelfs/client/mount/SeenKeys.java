@@ -16,9 +16,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * This device's record of a private volume: a file with its fingerprint, its time of creation and
- * the newest generation seen. A server can then offer neither older keys nor another volume of the
- * name. The file outlives a logout.
+ * This device's record of a private volume, which protects against rollback by the server. A file
+ * stores the volume's fingerprint, its creation time and the newest key generation seen, so that a
+ * server can offer neither older keys nor a different volume of the same name. The file survives a
+ * logout.
  */
 public record SeenKeys(Path file, String volume) {
     private static final Logger LOG = LoggerFactory.getLogger(SeenKeys.class);
@@ -27,7 +28,7 @@ public record SeenKeys(Path file, String volume) {
 
     private record Sighting(String fingerprint, long createdMs, int generation) {}
 
-    /** The record beside the certificate of a login. */
+    /** Returns the record that is stored next to the certificate of a login. */
     public static SeenKeys beside(Path certificate, String volume) {
         return new SeenKeys(
                 certificate
@@ -37,8 +38,8 @@ public record SeenKeys(Path file, String volume) {
     }
 
     /**
-     * Whether this device knows another private volume of the name. Null keys: a volume with a
-     * password.
+     * Returns whether this device knows a different private volume of this name. The keys are null
+     * for a password-protected volume.
      */
     public boolean knowsAnother(@Nullable PrivateKeys keys) {
         Sighting seen = read();
@@ -52,10 +53,10 @@ public record SeenKeys(Path file, String volume) {
     }
 
     /**
-     * Throws EKEYREJECTED if this device knows a later volume of the name. A later one than the
-     * known one passes: its secret is in her wallet.
+     * Throws EKEYREJECTED if this device knows a later volume of this name. A volume that is later
+     * than the known one is accepted, because its secret is in the user's wallet.
      *
-     * @param keys null: the volume has a password
+     * @param keys null if the volume is protected by a password
      */
     public void requireNoEarlierVolume(@Nullable PrivateKeys keys) {
         Sighting seen = read();

@@ -24,7 +24,10 @@ import org.keelfs.wire.proto.MetadataProto.UnusedChunk;
 import org.keelfs.wire.proto.PackProto.OpenPackRequest;
 import org.keelfs.wire.proto.PackProto.PackGrant;
 
-/** Layouts from the metadata server in this mount's session. */
+/**
+ * Supplies the data path with chunk layouts, which it fetches from the metadata server in this
+ * mount's session, and tells it which leases the mount holds.
+ */
 final class SessionLayouts implements LayoutSource {
     private final MetadataSession session;
     private final Leases leases;
@@ -51,9 +54,9 @@ final class SessionLayouts implements LayoutSource {
     }
 
     /**
-     * First waits until the server knows the truncations of the files. Otherwise it would answer
-     * with an old layout. Only a search, and a new chunk under quotas, need the file itself at the
-     * server.
+     * Builds a layout request after waiting until the server knows the truncations of the files,
+     * because it would otherwise reply with a stale layout. Only a search, and a new chunk on a
+     * volume with quotas, also need the file itself to exist at the server.
      */
     private LayoutRequest whenKnown(long sessionId, List<LayoutWant> wants) {
         names.awaitTruncations(wants.stream().map(want -> new InodeId(want.getInode())).toList());
@@ -79,7 +82,10 @@ final class SessionLayouts implements LayoutSource {
                 .thenApply(SealedReply::getAccepted);
     }
 
-    /** The server makes no chunk before its file under quotas. */
+    /**
+     * Returns no inodes on a volume with quotas, where the server does not create a chunk before
+     * its file.
+     */
     @Override
     public List<InodeId> nextInodes(int count) {
         return session.news().hasQuotas() ? List.of() : names.nextInodes(count);

@@ -8,7 +8,7 @@ import org.keelfs.wire.proto.PackProto.CommitPackReply;
 import org.keelfs.wire.proto.PackProto.CommitPackRequest;
 import org.keelfs.wire.proto.PackProto.PackGrant;
 
-/** The calls of a packer in this client's session. */
+/** Sends the calls that begin and commit an erasure-coded chunk (pack) in this client's session. */
 record SessionPacks(MetadataSession session) implements PackCalls {
     @Override
     public PackGrant begin(BeginPackRequest request) {

@@ -10,15 +10,19 @@ import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.SnapshotProto.SyncMountReply;
 import org.keelfs.wire.proto.SnapshotProto.YieldReply;
 
-/** A mount's part in the making of a snapshot (DESIGN, "Snapshots"). Thread-safe. */
+/**
+ * Handles the metadata server's requests to a mount while a snapshot is being created: SYNC_MOUNT
+ * flushes the mount's changes, and YIELD makes it give up its chunk epochs (DESIGN, "Snapshots").
+ * Thread-safe.
+ */
 record SnapshotSteps(FinalFlush flush, ChunkIo io, Executor blocking) {
     /**
-     * The answer comes after this time at the latest. The server takes a longer silence for a dead
-     * mount.
+     * Seconds after which the reply is sent at the latest, because the server treats a mount that
+     * takes longer as dead.
      */
     private static final long SYNC_S = 8;
 
-    /** Answers SYNC_MOUNT or YIELD. Never waits. */
+    /** Handles a SYNC_MOUNT or YIELD request. Never waits. */
     void onRequest(RpcRequest request) {
         if (request.method() == Rpcs.YIELD) {
             io.yieldEpochs();

@@ -13,18 +13,24 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
 /**
- * The directory that a mount shows, and the numbers that the kernel gets: 1 for that directory. A
- * snapshot has the numbers of the live files, so backup tools recognize a file from one snapshot to
- * the next. Thread-safe.
+ * The directory of the volume that a mount shows as its root, and the mapping between inode numbers
+ * and the kernel's nodeids, in which that directory is 1. A mounted snapshot shows the inode
+ * numbers of the live files, so that backup tools recognize a file from one snapshot to the next.
+ * Thread-safe.
  */
 final class Subtree {
     private final List<Name> path;
 
-    /** The kernel's cache is needed to open the volume, before the directory can be found. */
+    /**
+     * The mounted directory. It is set late, because the kernel's cache is needed to open the
+     * volume, before the directory can be found.
+     */
     private volatile InodeId top = InodeId.ROOT;
 
     /**
-     * @param path from the root of the volume
+     * Creates a subtree whose directory has yet to be looked up.
+     *
+     * @param path the path from the root of the volume
      */
     Subtree(List<Name> path) {
         this.path = path;
@@ -67,7 +73,7 @@ final class Subtree {
         return top.isInSnapshot() && !top.isSnapshotDirectory();
     }
 
-    /** The inode of a number of the kernel. */
+    /** Translates a nodeid of the kernel to an inode. */
     InodeId inode(InodeId nodeid) {
         if (nodeid.equals(InodeId.ROOT)) {
             return top;

@@ -14,8 +14,9 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
 /**
- * The file system below a {@link Subtree}. New inodes keep their numbers: a snapshot has none.
- * Thread-safe.
+ * Presents a {@link Subtree} as a whole file system by translating inode numbers in requests and
+ * replies. The numbers of newly created inodes need no translation, because nothing is created in a
+ * snapshot. Thread-safe.
  */
 final class SubtreeFileSystem extends ForwardingFileSystem {
     private static final Name DOT = Name.of(".");

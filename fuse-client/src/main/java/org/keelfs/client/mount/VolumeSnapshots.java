@@ -38,9 +38,10 @@ public final class VolumeSnapshots {
     }
 
     /**
-     * Makes a snapshot. EPERM without the right, EBUSY if a writing mount is silent.
+     * Creates a snapshot. Fails with EPERM without the permission, and with EBUSY if a writing
+     * mount is unresponsive.
      *
-     * @param name empty: the time in UTC
+     * @param name the snapshot's name, or empty to use the time in UTC
      * @return the snapshot, and perhaps a warning
      */
     public SnapshotReply create(String name) {
@@ -48,8 +49,8 @@ public final class VolumeSnapshots {
     }
 
     /**
-     * The request for a new snapshot, without its volume. A repetition finds the snapshot of the
-     * first attempt by a random value.
+     * Builds the request for a new snapshot, without its volume. It carries a random value by which
+     * a retry finds the snapshot of the first attempt.
      */
     public static SnapshotRequest.Builder creation(String name) {
         var call = new byte[16];
@@ -61,14 +62,14 @@ public final class VolumeSnapshots {
                                 .setCall(ByteString.copyFrom(call)));
     }
 
-    /** Deletes a snapshot of the list. Its space comes back later. */
+    /** Deletes a listed snapshot. Its space is reclaimed later. */
     public void delete(SnapshotValue snapshot) {
         var _ = change(deletion(snapshot));
     }
 
     /**
-     * The request that deletes a snapshot, without its volume. The number keeps a repetition from
-     * deleting a new snapshot of that name.
+     * Builds the request that deletes a snapshot, without its volume. It includes the snapshot's
+     * number, so that a retry cannot delete a new snapshot of the same name.
      */
     public static SnapshotRequest.Builder deletion(SnapshotValue snapshot) {
         return SnapshotRequest.newBuilder()
@@ -83,6 +84,8 @@ public final class VolumeSnapshots {
     }
 
     /**
+     * Lists the snapshots of the volume.
+     *
      * @param space whether to count the space that each one holds
      */
     public ListSnapshotsReply list(boolean space) {
@@ -95,11 +98,11 @@ public final class VolumeSnapshots {
     }
 
     /**
-     * Visits each inode that differs between two snapshots, in ascending order. EPERM without the
-     * right, ESTALE if one of them is deleted meanwhile.
+     * Visits each inode that differs between two snapshots, in ascending order. Fails with EPERM
+     * without the permission, and with ESTALE if one of the snapshots is deleted in the meantime.
      *
-     * @param to the number of a younger snapshot; 0: the live volume, which may change between two
-     *     pages
+     * @param to the number of a newer snapshot, or 0 for the live volume, which may change between
+     *     two pages
      */
     public void diff(int from, int to, Consumer<InodeChange> each) {
         long after = 0;
@@ -119,10 +122,10 @@ public final class VolumeSnapshots {
     }
 
     /**
-     * Begins to watch the volume. EPERM without the right.
+     * Starts watching the volume. Fails with EPERM without the permission.
      *
-     * @return gives the next events, or none, at each call. A failed call can be repeated. Not
-     *     thread-safe
+     * @return a supplier that returns the next events, possibly none, at each call. A failed call
+     *     can be retried. Not thread-safe
      */
     public Supplier<List<VolumeEvent>> watch() {
         var place = WatchRequest.newBuilder().setVolume(session.volume().getName());

@@ -30,17 +30,20 @@ import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.Xattrs;
 
 /**
- * The file system of a private volume (DESIGN, "Encrypted names"). No name, link target or user
- * attribute passes this class in plain text. So the caches, the audit reports and the messages
- * below it have none. Thread-safe.
+ * Encrypts the file names, symlink targets and user extended attributes of a private volume
+ * (DESIGN, "Encrypted names"). None of them passes this layer in plaintext, so the caches, audit
+ * reports and messages below it contain only ciphertext. Thread-safe.
  *
- * <p>The kernel may keep no name, as on each mount of a person. So no invalidation needs a plain
- * name.
+ * <p>As on every user's mount, the kernel may not cache directory entries, so no invalidation needs
+ * a plaintext name.
  */
 public final class EncryptedFileSystem extends ForwardingFileSystem {
     private static final String USER = "user.";
 
-    /** Associated data of a link's target. The link has no number yet, and its name may change. */
+    /**
+     * Associated data for encrypting a symlink's target. It is a constant, because the link has no
+     * inode number yet and its name may change.
+     */
     private static final byte[] TARGET = "link target".getBytes(StandardCharsets.US_ASCII);
 
     private final VolumeKeys keys;
@@ -49,6 +52,8 @@ public final class EncryptedFileSystem extends ForwardingFileSystem {
     private final UnaryOperator<InodeId> inodeOf;
 
     /**
+     * Wraps a file system that stores encrypted names.
+     *
      * @param inodeOf translates the kernel's number of an inode to the server's
      */
     public EncryptedFileSystem(FileSystem inner, VolumeKeys keys, UnaryOperator<InodeId> inodeOf) {
@@ -61,8 +66,8 @@ public final class EncryptedFileSystem extends ForwardingFileSystem {
     }
 
     /**
-     * The names in {@code .snapshots} are plain. So the server must not give its number to another
-     * directory.
+     * Rejects the inode number of {@code .snapshots}. The names in that directory are plaintext, so
+     * the server must not be able to give its number to another directory.
      */
     private static void requireEncrypted(InodeId inode) {
         FsException.require(
@@ -134,7 +139,10 @@ public final class EncryptedFileSystem extends ForwardingFileSystem {
                 new DecryptingSink(inodeOf.apply(inode), sink));
     }
 
-    /** Decrypts each name once, although it comes twice. */
+    /**
+     * Decrypts the names of a listing. Each name is decrypted only once, although it is passed to
+     * both methods.
+     */
     private final class DecryptingSink implements DirectorySink {
         private final InodeId directory;
         private final DirectorySink sink;
@@ -279,7 +287,10 @@ public final class EncryptedFileSystem extends ForwardingFileSystem {
         return shown(inner.setAttributes(call, inode, change));
     }
 
-    /** The size of a link is that of its plain target. */
+    /**
+     * Returns the attributes to show, in which the size of a symlink is that of its plaintext
+     * target.
+     */
     private static Attributes shown(Attributes a) {
         requireEncrypted(a.inode());
         return a.type() == FileType.SYMLINK
@@ -309,7 +320,10 @@ public final class EncryptedFileSystem extends ForwardingFileSystem {
         return keys.decrypt(value, stored.bytes());
     }
 
-    /** Leaves out the attributes that no member has set. They go with their inode. */
+    /**
+     * Lists the extended attributes, omitting those that no member of the volume has set. These are
+     * removed together with their inode.
+     */
     @Override
     public List<Name> listXattrs(Call call, InodeId inode) {
         var names = new ArrayList<Name>();
@@ -354,10 +368,10 @@ public final class EncryptedFileSystem extends ForwardingFileSystem {
     }
 
     /**
-     * The stored name of a user attribute. All other attributes are refused here: the server would
-     * refuse them too, but only after it has seen them.
+     * Returns the stored name of a user attribute. All other attributes are refused here, because
+     * the server would refuse them only after it had seen them.
      *
-     * @param ofOthers the answer for "trusted." and "security.", which no person can set
+     * @param ofOthers the error for "trusted." and "security.", which no user can set
      */
     private Name storedAttribute(InodeId inode, Name name, Errno ofOthers) {
         FsException.require(

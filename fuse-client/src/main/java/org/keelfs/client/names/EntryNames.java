@@ -13,12 +13,12 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
 /**
- * Translates between the names that programs see in a private volume and those that the server
- * stores. Thread-safe.
+ * Translates between the names that applications see in a private volume and the encrypted names
+ * that the server stores. Thread-safe.
  *
- * <p>An entry that does not decrypt was made by fsck or by a malicious server. It is shown as
- * {@value #UNVERIFIED} and its readdir cookie. So the server cannot choose a name that a program
- * sees, and the user can still rename or remove the entry.
+ * <p>An entry that cannot be decrypted was created by fsck or by a malicious server. It is shown as
+ * {@value #UNVERIFIED} followed by its readdir cookie, so that the server cannot choose a name that
+ * an application sees, and the user can still rename or remove the entry.
  */
 public final class EntryNames {
     static final String UNVERIFIED = ".keelfs-unverified-";
@@ -35,8 +35,8 @@ public final class EntryNames {
     private static final long DOT_DOT_COOKIE = 2;
 
     /**
-     * Names whose encrypted form is kept: a person's kernel looks up each component of each path.
-     * About 200 bytes each.
+     * Size of the cache of encrypted names, at about 200 bytes each. It helps because on a user's
+     * mount the kernel looks up every component of every path.
      */
     private static final int RECENT_MAX = 1 << 12;
 
@@ -104,7 +104,10 @@ public final class EntryNames {
         return stored;
     }
 
-    /** The name that programs see. Null if no member has made this entry in this directory. */
+    /**
+     * Returns the name that applications see, or null if no member of the volume created this entry
+     * in this directory.
+     */
     @Nullable Name decrypt(InodeId directory, Name stored) {
         Name name =
                 directory.isSnapshotDirectory() ? stored : cipher.decrypt(directory.live(), stored);

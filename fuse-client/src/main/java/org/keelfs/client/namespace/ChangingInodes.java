@@ -8,14 +8,17 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import org.keelfs.model.InodeId;
 
 /**
- * Inodes that a running command at the server changes. Cached state of them may be old.
- * Thread-safe.
+ * Tracks the inodes that a command in flight to the server is changing, and whose cached state may
+ * therefore be stale. Thread-safe.
  */
 final class ChangingInodes {
     private final Map<InodeId, Integer> commands = new ConcurrentHashMap<>();
     private final List<GrantWatch> watches = new CopyOnWriteArrayList<>();
 
-    /** The server is about to change these inodes. Closed when the caches have the answer. */
+    /**
+     * Marks inodes that the server is about to change. The caller closes the result once the caches
+     * reflect the reply.
+     */
     NamespaceWriter.PendingChange begin(Collection<InodeId> inodes) {
         List<InodeId> marked = List.copyOf(inodes);
         marked.forEach(inode -> commands.merge(inode, 1, Integer::sum));

@@ -23,8 +23,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sends the commands that the {@link NamespaceWriter} has answered, one batch at a time. A thread
- * runs this until the mount ends.
+ * Sends the commands that the {@link NamespaceWriter} has executed locally to the metadata server,
+ * one batch at a time. If the server reaches a different outcome, the affected inodes are dropped
+ * from the cache and their changes are reported as lost. A dedicated thread runs this until
+ * unmount.
  */
 public final class CommandSender implements Runnable {
     private static final Logger LOG = LoggerFactory.getLogger(CommandSender.class);
@@ -37,7 +39,10 @@ public final class CommandSender implements Runnable {
     private final Consumer<InodeId> onLost;
 
     /**
-     * @param onLost a change of this inode is lost, although a program got its answer
+     * Creates the sender of a mount.
+     *
+     * @param onLost called when a change to an inode is lost although the application was told that
+     *     it succeeded
      */
     public CommandSender(
             MetadataSession session,
@@ -89,10 +94,10 @@ public final class CommandSender implements Runnable {
                 session.submitUntilAnswered(
                         next.session(), commands, this::takeLeases, Long.MAX_VALUE);
         if (results == null) {
-            // The session is over, and its queue with it.
+            // The session has terminated, and its queue is gone with it.
             return;
         }
-        // After a suspension, versions and positions may be other ones.
+        // After a suspension, versions and positions may differ from the expected ones.
         boolean replayed = writer.onReplayed(next, results);
         Set<InodeId> refused = new LinkedHashSet<>();
         for (int i = 0; i < items.size(); i++) {

@@ -19,9 +19,9 @@ import org.keelfs.wire.proto.MetadataProto.Command;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 
 /**
- * Commands that the server decides. Sizes, truncations and clones rest on a WRITE lease, and are
- * cancelled when a suspension has broken it. A job may also be stopped while it waits for the
- * reply, so each attempt checks that again.
+ * A batch of commands that the server decides, rather than the mount. Size updates, truncations and
+ * clones depend on a WRITE lease, and are cancelled if a suspension has broken it. A job may also
+ * be stopped while it waits for the reply, so each attempt repeats these checks.
  */
 final class DirectBatch implements BatchSource {
     private final Job job;
@@ -32,7 +32,9 @@ final class DirectBatch implements BatchSource {
     private volatile boolean givenUp;
 
     /**
-     * @param unsettled counts the batches that were given up, and whose outcome is not known yet
+     * Encodes the commands and starts watching their leases.
+     *
+     * @param unsettled counts the abandoned batches whose outcome is not known yet
      */
     DirectBatch(Job job, List<IssuedCommand> issued, Leases leases, AtomicInteger unsettled) {
         this.unsettled = unsettled;
@@ -75,7 +77,10 @@ final class DirectBatch implements BatchSource {
         }
     }
 
-    /** The repetitions only ask for the recorded reply. Pins change nothing that is cached. */
+    /**
+     * Marks the batch as abandoned, so that retries only fetch the recorded reply. A batch that
+     * consists of pins is not retried, because pins change nothing that is cached.
+     */
     @Override
     public boolean onGivenUp() {
         givenUp = !commands.stream().allMatch(Command::hasPin);

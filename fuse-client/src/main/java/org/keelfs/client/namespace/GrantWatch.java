@@ -35,7 +35,7 @@ public final class GrantWatch implements AutoCloseable {
         return isSubmitted && granted.contains(inode);
     }
 
-    /** Call this when the caches have the outcome of the command. */
+    /** Stops watching. Call this once the caches reflect the outcome of the command. */
     @Override
     public void close() {
         onClose.accept(this);

@@ -6,8 +6,8 @@ import org.keelfs.model.InodeId;
 /** Tells which cached rows are up to date. */
 interface KnownRows {
     /**
-     * Whether a lease allows this mount to read (READ) or change (WRITE) the cached rows of this
-     * inode, and no unanswered command changes them.
+     * Returns whether a lease allows this mount to read (READ) or change (WRITE) the cached rows of
+     * this inode, and no command in flight is changing them.
      */
     boolean covers(InodeId inode, LeaseMode needed);
 }

@@ -62,7 +62,7 @@ final class LocalCommands {
         return session;
     }
 
-    /** Adds inode numbers from an answer of the server. */
+    /** Adds the inode numbers from a reply of the server. */
     void learnPool(InodePool granted) {
         session = session.withPool(session.pool().merged(granted));
     }
@@ -76,7 +76,7 @@ final class LocalCommands {
         }
     }
 
-    /** Number of the next new inode; 0: none is left. */
+    /** Returns the number of the next new inode, or 0 if none is left. */
     long nextInode() {
         return session.pool().first();
     }
@@ -136,7 +136,9 @@ final class LocalCommands {
                 : null;
     }
 
-    /** Whether the server takes this command's caller from a limited session. */
+    /**
+     * Returns whether the server would accept this command's caller from an unprivileged session.
+     */
     static boolean isWithin(SessionRights rights, IssuedCommand issued) {
         Caller caller = issued.caller();
         return issued.command() instanceof WriteBackCommand

@@ -33,12 +33,14 @@ import org.keelfs.schema.VolumeRow;
 import org.keelfs.schema.XattrRow;
 
 /**
- * The tables as far as this mount knows them under its leases, for one run of commands. A read of
- * an unknown row throws {@link NotKnown}, and so does a change without a WRITE lease. Changes reach
- * the cache in {@link #commit}. Confined to one thread, under the lock of the writer.
+ * Presents the mount's cache as the server's namespace tables, so that one run of commands can
+ * execute locally. Reading a row that is not known under a lease throws {@link NotKnown}, and so
+ * does a change without a WRITE lease. Changes are buffered and reach the cache in {@link #commit}.
+ * Confined to one thread, under the writer's lock.
  *
- * <p>Chunks are not known here. Commands drop them, but no outcome shows them. Pins of other
- * sessions are not known either: an inode that only such a pin keeps alive is gone for this mount.
+ * <p>Chunks are not known here; commands drop them, but no outcome depends on them. Pins of other
+ * sessions are not known either, so an inode that only such a pin keeps alive appears deleted to
+ * this mount.
  */
 final class NamespaceView implements NamespaceTables {
     private final MetadataCache cache;
@@ -59,7 +61,9 @@ final class NamespaceView implements NamespaceTables {
     private final @Nullable InodeId created;
 
     /**
-     * @param session with its unused inode numbers
+     * Creates the view for one run.
+     *
+     * @param session the session, with its unused inode numbers
      * @param pinsBefore inodes that this session has pinned
      * @param created number that a command of this run gives to a new inode, or null
      */
@@ -106,7 +110,7 @@ final class NamespaceView implements NamespaceTables {
             throw NotKnown.INSTANCE;
         }
         Attributes a = cached.attributes();
-        // Only the server knows whether a file without a name may get a new one.
+        // Only the server knows whether a file without links may be linked again.
         require(a.linkCount() > 0);
         CachedDirectory directory = a.isDirectory() ? cache.directoryIfPresent(id) : null;
         InodeId parent = directory == null ? null : directory.parent();
@@ -435,7 +439,7 @@ final class NamespaceView implements NamespaceTables {
         }
         CachedDirectory now = cache.directoryIfPresent(id);
         if (now != null && now != directory) {
-            // The directory was read from the server meanwhile, possibly before the change.
+            // The directory was read from the server in the meantime, possibly before the change.
             cache.forgetDirectory(id);
         }
     }

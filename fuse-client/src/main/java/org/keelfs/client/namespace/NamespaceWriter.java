@@ -55,14 +55,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Takes all namespace commands of a mount. A command that the mount can decide under its leases is
- * answered at once. The {@link CommandSender} sends it later, in order. Every other command waits
- * for the server, behind all that were answered before. Thread-safe: guarded by itself, for
- * microseconds and never while waiting for anything else.
+ * The entry point for all namespace commands of a mount, which saves round trips by writing
+ * metadata back. A command that the mount can decide under its leases runs locally and returns at
+ * once, and the {@link CommandSender} sends it later, in order. Every other command waits for the
+ * server, after all commands that were queued earlier. Thread-safe: guarded by its own monitor,
+ * which is held for microseconds and never while waiting for anything else.
  *
- * <p>Before the mount returns a lease, it sends the queue. So the server then knows all that was
- * decided under the lease. The queue itself never waits for a lease: the mount holds WRITE on every
- * inode that a queued command changes, and the server lets such commands pass all others.
+ * <p>Before the mount returns a lease it sends the queue, so that the server knows everything that
+ * was decided under the lease. The queue itself never waits for a lease, because the mount holds
+ * WRITE on every inode that a queued command changes, and the server lets such commands overtake
+ * all others.
  */
 public final class NamespaceWriter {
     private static final Logger LOG = LoggerFactory.getLogger(NamespaceWriter.class);
@@ -70,7 +72,7 @@ public final class NamespaceWriter {
     /** Longest time until the sender notices that a command is old enough. */
     private static final long POLL_INTERVAL_NS = 50_000_000;
 
-    /** Longest time until a waiting program notices that the server refuses this mount. */
+    /** Longest time until a waiting application notices that the server refuses this mount. */
     private static final long ADMISSION_NS = 1_000_000_000;
 
     private final MetadataSession session;
@@ -88,27 +90,30 @@ public final class NamespaceWriter {
     private final LocalCommands local;
 
     /**
-     * Batches whose caller was killed or has timed out. Until their outcome is known the cache may
-     * be out of date, so the server decides all commands.
+     * Number of batches whose caller was killed or has timed out. Until their outcome is known the
+     * cache may be stale, so the server decides all commands.
      */
     private final AtomicInteger unsettled = new AtomicInteger();
 
-    /** How often commands of the queue were lost. */
+    /** Number of times that queued commands were lost. */
     private long losses;
 
     /** Null unless the queue is from before a suspension. */
     private @Nullable QueueReplay replay;
 
     /**
-     * Whether the queue is empty and no command is being decided. Other threads then skip the lock.
-     * A decision clears this before it looks at a lease. The return of a lease first ends the cover
-     * and then looks here. So one of the two always sees the other.
+     * Whether the queue is empty and no command is being decided, which lets other threads skip the
+     * lock. A decision clears this flag before it checks a lease, while the return of a lease first
+     * makes the lease unusable and then reads this flag. One of the two therefore always sees the
+     * other.
      */
     private volatile boolean idle = true;
 
     /**
-     * @param session open
-     * @param enabled false: every command waits for the server (setting sync_namespace)
+     * Creates the writer of a mount.
+     *
+     * @param session an open session
+     * @param enabled if false, every command waits for the server (setting sync_namespace)
      * @param timeoutMs time limit of an operation, which then fails with EIO
      */
     public NamespaceWriter(
@@ -126,7 +131,7 @@ public final class NamespaceWriter {
         this.timeoutMs = timeoutMs;
         this.deadlines = new Deadlines(timeoutMs, session.deadlines().progress());
         VolumeInfo v = session.volume();
-        // Commands need only know that a volume is private: its names are longer.
+        // Commands only need to know whether a volume is private, because its names are longer.
         VolumeOwner owner =
                 v.getOwner().isEmpty()
                         ? null
@@ -150,12 +155,18 @@ public final class NamespaceWriter {
                 InodePool.EMPTY.merged(session.inodePool()));
     }
 
-    /** A batch counts as unsettled before its inodes stop changing, so the order matters. */
+    /**
+     * Returns whether the cached rows of an inode may be used. The order of the checks matters,
+     * because a batch is counted as unsettled before its inodes stop being marked as changing.
+     */
     private boolean isKnown(InodeId inode, LeaseMode needed) {
         return leases.covers(inode, needed) && !changing.contains(inode) && unsettled.get() == 0;
     }
 
-    /** After an eviction the mount has a new session, with other inode numbers. */
+    /**
+     * Returns the local executor for the current session. After an eviction the mount has a new
+     * session, with different inode numbers.
+     */
     private LocalCommands localOfSession() {
         if (local.session().id().value() != session.id()) {
             local.begin(sessionRow());
@@ -163,9 +174,9 @@ public final class NamespaceWriter {
         return local;
     }
 
-    // ---- answered here ----
+    // ---- decided locally ----
 
-    /** Whether this mount answers commands itself. */
+    /** Returns whether this mount executes commands locally. */
     public boolean isEnabled() {
         return enabled;
     }
@@ -179,7 +190,7 @@ public final class NamespaceWriter {
                 .toList();
     }
 
-    /** Whether the queue has room for another command. Never waits. */
+    /** Returns whether the queue has capacity for another command. Never waits. */
     public synchronized boolean hasRoom() {
         return !queue.isFull();
     }
@@ -196,11 +207,11 @@ public final class NamespaceWriter {
     }
 
     /**
-     * Answers commands under this mount's leases. Never waits. Returns the outcome of the last one,
-     * or throws its refusal. Null when the server must decide.
+     * Executes commands locally under this mount's leases. Never waits. Returns the outcome of the
+     * last command or throws its error. Returns null if the server must decide.
      *
-     * @param job makes the commands. EIO if it is stopped
-     * @param commands one, or several that belong together
+     * @param job the job that issues the commands; the call fails with EIO if it is stopped
+     * @param commands one command, or several that belong together
      * @param use begins with the lease on the inode that a command creates
      */
     public synchronized @Nullable CommandOutcome tryLocal(
@@ -220,14 +231,17 @@ public final class NamespaceWriter {
         }
     }
 
-    /** The same for one command that creates nothing. */
+    /**
+     * Tries to execute locally a single command that creates no inode. Returns null if the server
+     * must decide.
+     */
     public @Nullable CommandOutcome tryLocal(Job job, IssuedCommand command) {
         return tryLocal(job, List.of(command), new AwaitedUse());
     }
 
     /**
-     * A call may have begun in an earlier session, with other rights. The server decides such a
-     * command.
+     * Returns whether the commands are within the session's permissions. A call may have begun in
+     * an earlier session with different permissions, in which case the server decides the command.
      */
     private boolean areWithinRights(List<IssuedCommand> commands) {
         SessionRights rights = session.rights();
@@ -251,9 +265,9 @@ public final class NamespaceWriter {
         return last;
     }
 
-    // ---- answered by the server ----
+    // ---- decided by the server ----
 
-    /** A command that the server is deciding. Closed when the caches have its answer. */
+    /** A command that the server is deciding. Close it once the caches reflect the reply. */
     public interface PendingChange extends AutoCloseable {
         @Override
         void close();
@@ -275,11 +289,12 @@ public final class NamespaceWriter {
     }
 
     /**
-     * Sends commands to the server, behind all that were answered before, and waits. The caller
-     * opens a {@link #change} before this call, and closes it when the caches have the answers.
-     * Attributes that the mount has cached are already up to date then.
+     * Sends commands to the server, after all that were queued earlier, and waits. The caller opens
+     * a {@link #change} before this call, and closes it once the caches reflect the replies. Cached
+     * attributes are already up to date when this method returns.
      *
-     * @param job makes the commands. They fail with EIO if it is stopped before they are applied
+     * @param job the job that issues the commands. They fail with EIO if it is stopped before they
+     *     are applied
      * @param onArrival as for {@link MetadataSession#call}
      */
     public List<CommandOutcome> submit(
@@ -290,7 +305,7 @@ public final class NamespaceWriter {
 
     /**
      * Submits commands that change only inodes whose WRITE lease this mount keeps until the reply.
-     * The server lets them pass all other requests, so the caller may hold leases and locks.
+     * The server lets them overtake all other requests, so the caller may hold leases and locks.
      */
     public List<CommandOutcome> submitOwned(Job job, List<IssuedCommand> commands) {
         return send(job, commands, _ -> {});
@@ -324,8 +339,8 @@ public final class NamespaceWriter {
             if (!(commands.get(i).command() instanceof PinCommand pin)) {
                 changed(outcomes.get(i)).forEach(cache::update);
             } else if (outcomes.get(i).errno() == null) {
-                // A pin changes no attribute, and its reply may lack an access time that was queued
-                // meanwhile.
+                // A pin changes no attribute, and its reply may lack an access time that was
+                // queued in the meantime.
                 synchronized (this) {
                     local.learnPin(pin.inode(), pin.pinned());
                 }
@@ -346,8 +361,8 @@ public final class NamespaceWriter {
     }
 
     /**
-     * Drops the changed and the removed inodes: their old state may have been cached since the
-     * caller gave up.
+     * Drops the changed and the removed inodes from the cache, because their old state may have
+     * been cached since the caller gave up.
      */
     private void forgetChanged(SubmitReply reply) {
         for (CommandResult result : reply.getResultsList()) {
@@ -360,13 +375,13 @@ public final class NamespaceWriter {
     }
 
     /**
-     * Submits commands whose outcome the caller must learn. Otherwise it could write to chunks that
-     * a truncation has dropped, or leave a new file pinned. So this waits until the server has
-     * answered. Neither an interrupt nor the time limit ends the wait, unless the server refuses
-     * every attempt, for instance because it cannot fence a chunk.
+     * Submits commands whose outcome the caller must learn, because it could otherwise write to
+     * chunks that a truncation has dropped, or leave a new file pinned. Neither an interrupt nor
+     * the time limit ends the wait for the reply, unless the server refuses every attempt, for
+     * instance because it cannot fence a chunk.
      *
-     * @param early answers the program, while this thread waits on: EINTR at an interrupt, EIO at
-     *     the time limit
+     * @param early returns an error to the application while this thread keeps waiting: EINTR at an
+     *     interrupt, EIO at the time limit
      */
     public List<CommandOutcome> submitToTheEnd(
             Job job, List<IssuedCommand> commands, Consumer<Errno> early) {
@@ -374,11 +389,11 @@ public final class NamespaceWriter {
     }
 
     /**
-     * Submits commands to the end, and takes the leases in their reply. The caller declares its
-     * wait if they may recall a lease.
+     * Submits commands, waits until their outcome is known, and accepts the leases in their reply.
+     * The caller declares its wait if the commands may recall a lease.
      *
-     * @param onArrival as for {@link MetadataSession#call}. Skipped while leases are out of time,
-     *     because a grant that has waited through a pause may be broken by now
+     * @param onArrival as for {@link MetadataSession#call}. Skipped while the lease term has
+     *     expired, because a grant that was delayed by a pause may have been broken by now
      */
     public List<CommandOutcome> submitToTheEnd(
             Job job,
@@ -433,7 +448,8 @@ public final class NamespaceWriter {
     // ---- waiting for the server ----
 
     /**
-     * Waits until the server has all that was decided under the lease of this inode, or it is lost.
+     * Waits until all commands that were decided under the lease of this inode have reached the
+     * server or are lost.
      */
     public void awaitDecided(InodeId inode) {
         if (idle) {
@@ -444,7 +460,10 @@ public final class NamespaceWriter {
         }
     }
 
-    /** Waits until all that was answered before this call is at the server, or lost. */
+    /**
+     * Waits until all commands that were queued before this call have reached the server or are
+     * lost.
+     */
     public void drain() {
         LockOrder.beforeWait(WaitRank.SERVER);
         if (idle) {
@@ -456,7 +475,8 @@ public final class NamespaceWriter {
     }
 
     /**
-     * Waits until all that was answered before this call is durable. EIO when it is lost meanwhile.
+     * Waits until all commands that were queued before this call are durable. Fails with EIO if any
+     * is lost in the meantime.
      */
     public void sync() {
         if (idle) {
@@ -487,8 +507,8 @@ public final class NamespaceWriter {
     }
 
     /**
-     * Whether the server knows the truncations of this inode. If not, the commands leave soon.
-     * Never waits.
+     * Returns whether the server knows the truncations of this inode. If not, the queued commands
+     * are sent soon. Never waits.
      */
     public boolean areTruncationsKnownElseSend(InodeId inode) {
         if (idle) {
@@ -504,7 +524,7 @@ public final class NamespaceWriter {
         }
     }
 
-    /** Whether the server has still to hear of a change of this inode. */
+    /** Returns whether a queued change to this inode has yet to reach the server. */
     public boolean isPending(InodeId inode) {
         if (idle) {
             return false;
@@ -514,12 +534,15 @@ public final class NamespaceWriter {
         }
     }
 
-    /** Inodes with changes of which the server has still to hear. */
+    /** Returns the inodes with queued changes that have yet to reach the server. */
     public synchronized List<InodeId> unsent() {
         return changedBy(queue.unanswered());
     }
 
-    /** An access time is no data of a program, so its loss is no error. */
+    /**
+     * Returns the inodes that these commands change. Access times are left out, because they are
+     * not application data and their loss is not an error.
+     */
     private static List<InodeId> changedBy(List<CommandQueue.Item<QueuedCommand>> items) {
         return items.stream()
                 .filter(item -> !item.payload().command().isUnseen())
@@ -554,7 +577,7 @@ public final class NamespaceWriter {
 
     // ---- sending ----
 
-    /** The lock is held. */
+    /** Wakes the sender if a batch is due. The caller holds the lock. */
     private void wakeSender() {
         long now = System.nanoTime();
         if (queue.nextDeadlineNs(now) <= now) {
@@ -565,7 +588,7 @@ public final class NamespaceWriter {
     /** A batch, and the session under whose leases it was decided. No other session may send it. */
     record Next(long session, Batch<QueuedCommand> batch) {}
 
-    /** Waits for the next batch that must leave. Null: the mount ends. */
+    /** Waits for the next batch that is due. Returns null when the mount is shutting down. */
     synchronized @Nullable Next awaitNext() {
         try {
             while (!session.isClosed()) {
@@ -581,7 +604,10 @@ public final class NamespaceWriter {
         }
     }
 
-    /** The server has answered the batch, and the leases have what came with the answer. */
+    /**
+     * Completes a batch, once the server has replied and the leases in the reply have been
+     * accepted.
+     */
     synchronized void onAnswered(Next next) {
         queue.onAnswered(next.batch);
         if (replay != null && queue.isEmpty()) {
@@ -628,8 +654,8 @@ public final class NamespaceWriter {
     }
 
     /**
-     * Sends the queue before all other calls, and cuts it at the first command with a conflict.
-     * Programs wait until the queue is empty. A further call adds conflicts.
+     * Replays the queue ahead of all other calls, and cuts it at the first command with a conflict.
+     * Applications wait until the queue is empty. A further call adds more conflicts.
      *
      * @param hasConflict called with the lock of this object; must not wait
      */
@@ -642,8 +668,8 @@ public final class NamespaceWriter {
     }
 
     /**
-     * The session is gone, and its leases ended before this call. The commands that were not sent
-     * are lost. These are always the latest ones.
+     * Discards the queue of a lost session, whose leases were dropped before this call. The
+     * commands that were not sent are lost; these are always the most recent ones.
      *
      * @return inodes with a lost change
      */
@@ -666,7 +692,7 @@ public final class NamespaceWriter {
         return inodes;
     }
 
-    /** A command that begins now. */
+    /** Builds a command from its caller and the current time. */
     public IssuedCommand issue(Caller caller, NamespaceCommand<?> command) {
         boolean grows =
                 command instanceof CreateCommand
@@ -679,7 +705,7 @@ public final class NamespaceWriter {
         return new IssuedCommand(caller, clock.wallNs(), command);
     }
 
-    /** A command that pins a file, or ends its pin. */
+    /** Builds a command that pins or unpins a file. */
     public IssuedCommand issuePin(InodeId inode, boolean pinned) {
         return issue(Caller.ROOT, new PinCommand(inode, pinned));
     }

@@ -54,13 +54,13 @@ final class QueueReplay {
     }
 
     /**
-     * Returns the report that the caller runs without the lock, or null if no program misses
-     * anything.
+     * Records a failed command. Returns the report that the caller runs without the lock, or null
+     * if no application is affected by the failure.
      */
     @Nullable Runnable onFailed(Item<QueuedCommand> item) {
         NamespaceCommand<?> command = item.payload().command();
         rule.onFailed(command);
-        // Another host's new name would have replaced these times anyway.
+        // Another host's new directory entry would have replaced these times anyway.
         boolean outdatedTimes =
                 Replay.setsOnlyTimes(command)
                         && item.expected().inode() instanceof Attributes inode

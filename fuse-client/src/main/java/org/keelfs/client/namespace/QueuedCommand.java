@@ -15,9 +15,9 @@ import org.keelfs.namespace.PinCommand;
 /**
  * A command that the mount has decided under its leases, and that the server has yet to confirm.
  *
- * @param job has got the reply, and relies on the command
+ * @param job the job that received the reply and relies on the command
  * @param sinceNs the {@link System#nanoTime} of that reply
- * @param expected the outcome that the job has got
+ * @param expected the outcome that was reported to the job
  */
 public record QueuedCommand(IssuedCommand issued, Job job, long sinceNs, CommandOutcome expected) {
     public NamespaceCommand<?> command() {

@@ -8,9 +8,12 @@ import org.keelfs.model.InodeId;
  * waits.
  */
 public interface ReplayTarget {
-    /** The server has cancelled a command, although its program got a successful reply. */
+    /** The server has cancelled a command, although the application received a successful reply. */
     void onDropped(QueuedCommand command);
 
-    /** All commands are answered. The cached rows of these inodes may differ from the server's. */
+    /**
+     * All commands have their replies. The cached rows of these inodes may differ from the
+     * server's.
+     */
     void onReplayed(Collection<InodeId> inodes);
 }

@@ -27,18 +27,21 @@ import org.keelfs.register.UncoveredSectors;
 import org.keelfs.register.ValueRun;
 
 /**
- * Reads all sectors of a frozen chunk into an image, also those beyond the end of its file.
- * Confined to one thread.
+ * Reads all sectors of a frozen chunk into an image for packing, including those beyond the end of
+ * its file. Sectors that the replicas lack are read from the erasure-coded chunk (pack) beneath
+ * them, if there is one. Confined to one thread.
  */
 final class ChunkLoader {
     private static final int SECTOR = SectorRun.SECTOR_BYTES;
     private static final int PIECE_SECTORS = 256;
 
-    /** Reads on their way. */
+    /** Maximum number of reads in flight. */
     private static final int WINDOW = 4;
 
     /**
-     * @param stamps of the piece, as a majority has them
+     * One read in flight.
+     *
+     * @param stamps the sector timestamps of the piece, as a majority of replicas has them
      */
     private record Piece(
             SectorRun run, List<StampRun> stamps, CompletableFuture<ReadValues> values) {}
@@ -56,7 +59,9 @@ final class ChunkLoader {
     }
 
     /**
-     * @param stamps of the whole chunk, as a majority has them
+     * Loads the chunk into the image.
+     *
+     * @param stamps the sector timestamps of the whole chunk, as a majority of replicas has them
      */
     void load(List<StampRun> stamps) {
         image.clear();
@@ -116,7 +121,10 @@ final class ChunkLoader {
         }
     }
 
-    /** Asks another replica for bytes that are not the agreed ones. */
+    /**
+     * Decrypts a piece into the image, and asks another replica if the bytes are not those that the
+     * majority agreed on.
+     */
     private void take(Piece piece) {
         VolumeKeys keys = packs.parts().keys();
         var bad = new ArrayList<NodeId>();

@@ -9,8 +9,8 @@ import org.keelfs.wire.MessageLimits;
 /** Compares the chunk maps of files. Thread-safe. */
 public record ChunkMapComparison(ChunkIo io, PackedFiles files) {
     /**
-     * Whether two files, live or old, have the same chunks in the same positions. EACCES without
-     * the right to read both.
+     * Returns whether two files, live or in a snapshot, have the same chunks in the same positions.
+     * Fails with EACCES without permission to read both.
      */
     public boolean areAllShared(Call call, InodeId one, InodeId other) {
         for (long first = 0; ; ) {

@@ -25,8 +25,10 @@ import org.keelfs.register.ValueRun;
 import org.keelfs.schema.Fragment;
 
 /**
- * Reads of rows from some fragments of a pack, at most one for each. Sets of fragments are bit
- * masks. Confined to one thread.
+ * One round of parallel reads from fragments of an erasure-coded chunk (pack), with at most one
+ * read per fragment. It tracks which fragments have returned data, refused or not responded, and
+ * can decode missing rows from k good fragments. Sets of fragments are bit masks. Confined to one
+ * thread.
  */
 final class FragmentReads implements AutoCloseable {
     private final OpenPack pack;
@@ -67,8 +69,8 @@ final class FragmentReads implements AutoCloseable {
     }
 
     /**
-     * Takes the next answer. Returns false if none has come in the time after which another node is
-     * asked too.
+     * Processes the next reply. Returns false if none has arrived within the hedging delay, after
+     * which another node should be asked too.
      */
     boolean awaitOne() {
         FragmentIo io = pack.parts().io();
@@ -149,7 +151,9 @@ final class FragmentReads implements AutoCloseable {
         return good;
     }
 
-    /** Fragments whose node has answered without the bytes: they are damaged or gone. */
+    /**
+     * Returns the fragments whose node replied without the data, because they are damaged or gone.
+     */
     int refused() {
         return refused;
     }
@@ -158,7 +162,7 @@ final class FragmentReads implements AutoCloseable {
         return asked & ~(good | refused | silent);
     }
 
-    /** The answers with bytes. */
+    /** Returns the rows that have been received, by fragment. */
     Map<Integer, FragmentRows> rows() {
         return rows;
     }
@@ -187,7 +191,7 @@ final class FragmentReads implements AutoCloseable {
         return all;
     }
 
-    /** Releases the answers, also those that come later. */
+    /** Releases the replies, including those that arrive later. */
     @Override
     public void close() {
         calls.forEach(

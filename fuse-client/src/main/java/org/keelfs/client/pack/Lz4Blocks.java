@@ -8,11 +8,11 @@ import org.keelfs.base.FsException;
 import org.keelfs.model.SectorRun;
 
 /**
- * Compresses the blocks of packs: the size in 4 bytes, little endian, and then an LZ4 block.
- * Thread-safe.
+ * Compresses the blocks of erasure-coded chunks (packs). A compressed block consists of the
+ * original size in 4 bytes, little endian, followed by an LZ4 block. Thread-safe.
  */
 final class Lz4Blocks {
-    /** Room for each result of {@link #compress}. */
+    /** Buffer size that is sufficient for any result of {@link #compress}. */
     static final int SCRATCH_BYTES = (PackIndex.BLOCK_SECTORS + 1) * SectorRun.SECTOR_BYTES;
 
     private static final LZ4Factory LZ4 = LZ4Factory.fastestInstance();

@@ -19,7 +19,11 @@ import org.keelfs.wire.PackCodec;
 import org.keelfs.wire.proto.MetadataProto.Replica;
 import org.keelfs.wire.proto.PackProto.PackGrant;
 
-/** One pack with its key and its newest capabilities. Thread-safe. */
+/**
+ * The client's state for one erasure-coded chunk (pack): its key, its index, and the locations and
+ * capabilities of its fragments, which are renewed before they expire. It also remembers which
+ * fragments have failed recently, so that reads try them last. Thread-safe.
+ */
 final class OpenPack {
     /** A fragment that has failed is asked last for this long. */
     private static final long AVOIDED_NS = 3_000_000_000L;
@@ -37,13 +41,13 @@ final class OpenPack {
     private volatile @Nullable Unwrapped key;
     private volatile @Nullable PackIndex index;
 
-    /** Time of the last read that waited in vain, or 0. */
+    /** Time of the last read that failed because nodes did not respond, or 0. */
     private volatile long lostNs;
 
     /**
-     * The fragments with their nodes and capabilities, as of one answer of the server.
+     * The fragments with their nodes and capabilities, as of one reply from the server.
      *
-     * @param renewAtMs server time
+     * @param renewAtMs when to renew the capabilities, in server time
      */
     record Places(PackRow row, List<Replica> holders, long renewAtMs, long expiresMs) {
         Fragment fragment(int i) {
@@ -65,7 +69,9 @@ final class OpenPack {
     private record Unwrapped(MasterKey master, ChunkKey key) {}
 
     /**
-     * @param server asks for fresh capabilities; waits, and throws the refusal
+     * Opens a pack with its first grant.
+     *
+     * @param server requests fresh capabilities; waits, and throws if the server refuses
      */
     OpenPack(PackParts parts, PackGrant first, Supplier<PackGrant> server) {
         this.parts = parts;
@@ -118,7 +124,7 @@ final class OpenPack {
         long last = refreshedNs.get();
         if (System.nanoTime() - last > REFRESH_NS
                 && refreshedNs.compareAndSet(last, System.nanoTime())) {
-            // A read that needs the answer asks again, and gets the failure.
+            // A read that needs the result asks again, and then gets the failure.
             var _ = CompletableFuture.runAsync(this::refresh, parts.workers());
         }
     }
@@ -127,20 +133,25 @@ final class OpenPack {
         failedNs.set(fragment, System.nanoTime() | 1);
     }
 
-    /** A bit for each fragment that is asked last: it has failed lately, or its node is late. */
+    /**
+     * Returns a bit for each fragment that should be tried last, because it has failed recently or
+     * its node is slow.
+     */
     int avoided(Places now) {
         int suspects =
                 where(
                         i ->
                                 isRecent(failedNs.get(i))
                                         || parts.io().isSuspect(now.fragment(i).node()));
-        // With so many late nodes the cluster is busy, and degraded reads would add to that.
+        // With so many slow nodes the cluster is busy, and degraded reads would add to the load.
         return Integer.bitCount(suspects) > now.row.form().code().parity()
                 ? suspects & failed(now)
                 : suspects;
     }
 
-    /** A bit for each fragment that is damaged, or whose node is down and not just late. */
+    /**
+     * Returns a bit for each fragment that is damaged, or whose node is down rather than just slow.
+     */
     int failed(Places now) {
         return where(
                 i ->
@@ -169,7 +180,7 @@ final class OpenPack {
         return isRecent(lostNs);
     }
 
-    /** Begins the work on sectors of the stream, with all generations of this master key. */
+    /** Starts a cipher pass over sectors of the stream, using any generation of this master key. */
     SectorCipher.Pass begin(MasterKey master) {
         PackRow row = row();
         Unwrapped known = key;
@@ -182,7 +193,7 @@ final class OpenPack {
         return pass;
     }
 
-    /** The index. Its first use reads it. */
+    /** Returns the index, which is read on first use. */
     PackIndex index() {
         PackIndex known = index;
         if (known == null) {

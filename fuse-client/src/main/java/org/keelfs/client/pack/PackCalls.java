@@ -6,8 +6,8 @@ import org.keelfs.wire.proto.PackProto.CommitPackRequest;
 import org.keelfs.wire.proto.PackProto.PackGrant;
 
 /**
- * The calls of a packer to the metadata server, in its session. They wait, and a refusal is an
- * errno in the answer.
+ * The calls with which a {@link Packer} begins and commits an erasure-coded chunk (pack) at the
+ * metadata server. They block, and a refusal is returned as an errno in the reply.
  */
 public interface PackCalls {
     /** BEGIN_PACK. The request has no session yet. */

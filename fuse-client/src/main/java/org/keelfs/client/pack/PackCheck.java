@@ -12,8 +12,9 @@ import org.keelfs.model.Attributes;
 import org.keelfs.model.SectorRun;
 
 /**
- * Checks the SHA-256 of each pack of a file while the file is copied. It hashes the copied bytes. A
- * pack is read again only if the file has other bytes than the pack. Used by one thread.
+ * Verifies the SHA-256 of each erasure-coded chunk (pack) of a file while the file is being copied.
+ * It hashes the bytes as they are copied, so a pack is read again only if the file's contents
+ * differ from the pack's. Used by one thread.
  */
 public final class PackCheck {
     private static final int SECTOR = SectorRun.SECTOR_BYTES;
@@ -24,7 +25,7 @@ public final class PackCheck {
     private final MessageDigest sha256 = Sha256.begin();
     private long offset;
 
-    /** Of the chunk at the offset; null if it has no pack. */
+    /** The index of the pack at the current offset, or null if that chunk has no pack. */
     private @Nullable PackContents contents;
 
     public PackCheck(Packer packer, Call call, Attributes file) {

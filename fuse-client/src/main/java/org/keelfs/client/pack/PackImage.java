@@ -12,8 +12,9 @@ import org.keelfs.model.SectorRun;
 import org.keelfs.schema.PackForm;
 
 /**
- * Memory for one chunk while it is packed. It has the plain sectors first, and then the stream. It
- * can be used again. One thread at a time.
+ * The buffer in which one chunk is converted to an erasure-coded chunk (pack). It first holds the
+ * plaintext sectors, which are then compacted in place into the pack's stream. It can be reused.
+ * Used by one thread at a time.
  */
 public final class PackImage implements AutoCloseable {
     private static final int SECTOR = SectorRun.SECTOR_BYTES;
@@ -97,7 +98,7 @@ public final class PackImage implements AutoCloseable {
     }
 
     /**
-     * Moves the sectors with data of a block to the end of the stream, which is never behind them.
+     * Moves a block's data sectors to the current end of the stream, which never lies beyond them.
      * Returns their mask.
      */
     private int gather(int block, int end) {

@@ -11,12 +11,14 @@ import org.keelfs.model.SectorRun;
 import org.keelfs.schema.PackForm;
 
 /**
- * The end of a pack's stream: it tells where each block is. Immutable.
+ * The index at the end of the stream of an erasure-coded chunk (pack), which gives the location of
+ * each block. Immutable.
  *
- * <p>A block is 16 sectors of the chunk. The stream has its sectors with data, either as they are,
- * or as their size (4 bytes, little endian) and one LZ4 block. Each block begins at a sector. The
- * first sector of the index has 4 bytes for each block: a bit for each sector with data, and the
- * compressed length or 0. The second one has the SHA-256 of all sectors with data.
+ * <p>A block is 16 sectors of the chunk. The stream contains the block's data sectors, either as
+ * they are, or as their size (4 bytes, little endian) followed by one LZ4 block. Each block begins
+ * at a sector boundary. The first sector of the index has 4 bytes for each block: a bit for each
+ * sector with data, and the compressed length or 0. The second sector has the SHA-256 of all
+ * sectors with data.
  */
 final class PackIndex {
     static final int BLOCK_SECTORS = 16;
@@ -30,7 +32,9 @@ final class PackIndex {
     private final byte[] sha256;
 
     /**
-     * @param entries of {@link #entry}, one for each block
+     * Creates an index.
+     *
+     * @param entries one result of {@link #entry} for each block
      */
     PackIndex(int[] entries, byte[] sha256) {
         int count = entries.length;
@@ -53,7 +57,10 @@ final class PackIndex {
         return mask << Short.SIZE | compressedBytes;
     }
 
-    /** Reads the index from two sectors. EIO if it does not fit the row. */
+    /**
+     * Reads the index from two sectors. Fails with EIO if it does not match the pack's metadata
+     * row.
+     */
     static PackIndex read(ByteBuffer sectors, PackForm form) {
         int[] entries = new int[BLOCKS_MAX];
         sectors.slice(0, SECTOR).asIntBuffer().get(entries);
@@ -80,7 +87,10 @@ final class PackIndex {
         return entries[block] >>> Short.SIZE;
     }
 
-    /** With the 4 bytes of the size. 0: the block is not compressed. */
+    /**
+     * Returns the compressed length of a block, including the 4-byte size, or 0 if the block is not
+     * compressed.
+     */
     int compressedBytes(int block) {
         return entries[block] & 0xFFFF;
     }
@@ -112,7 +122,7 @@ final class PackIndex {
         return BitSet.valueOf(words);
     }
 
-    /** Not to be changed. */
+    /** Returns the hash of all data sectors. The caller must not modify it. */
     byte[] sha256() {
         return sha256;
     }

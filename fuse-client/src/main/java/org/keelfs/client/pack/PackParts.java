@@ -16,7 +16,10 @@ import org.keelfs.crypto.VolumeKeys;
  * @param workers starts a virtual thread for each task
  */
 record PackParts(FragmentIo io, VolumeKeys keys, SectorCipher cipher, Executor workers) {
-    /** The result of a future that ends by itself. EINTR when interrupted. */
+    /**
+     * Waits for a future that is certain to complete, and returns its result. Fails with EINTR if
+     * interrupted.
+     */
     static <T> T await(CompletableFuture<T> future) {
         try {
             return future.get();

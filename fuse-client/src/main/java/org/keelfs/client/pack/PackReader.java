@@ -21,11 +21,12 @@ import org.keelfs.model.SectorRun;
 import org.keelfs.wire.proto.PackProto.PackGrant;
 
 /**
- * Reads the sectors of chunks from their packs. Thread-safe. Failures are {@link FsException}s;
- * {@link RepackedException} asks the caller for a new layout.
+ * Reads sectors from erasure-coded chunks (packs). It keeps a cache of open packs, locates the
+ * requested sectors through a pack's index, and decompresses them. Thread-safe. Failures are {@link
+ * FsException}s; a {@link RepackedException} tells the caller to fetch a new layout.
  */
 public final class PackReader {
-    /** Each has up to 20 kB of heap. */
+    /** Maximum number of cached open packs, each of which takes up to 20 kB of heap. */
     private static final int OPEN_MAX = 512;
 
     private static final int SECTOR = SectorRun.SECTOR_BYTES;
@@ -37,7 +38,9 @@ public final class PackReader {
     /** Takes plain sectors, in ascending order. */
     public interface SectorSink {
         /**
-         * @param plain has the 4,096 bytes at {@code from}, during this call
+         * Receives one sector.
+         *
+         * @param plain contains the 4,096 bytes at {@code from}, and is valid only during this call
          */
         void accept(int sector, ByteBuffer plain, int from);
     }
@@ -51,6 +54,8 @@ public final class PackReader {
     private final Map<PackAt, CompletableFuture<OpenPack>> open = BoundedMap.lru(OPEN_MAX);
 
     /**
+     * Creates a reader without open packs.
+     *
      * @param workers starts a virtual thread for each task
      */
     public PackReader(ChunkIo io, VolumeKeys keys, Executor workers) {
@@ -100,7 +105,7 @@ public final class PackReader {
         return open(at, pack).index().data();
     }
 
-    /** Gives those of the wanted sectors that have data to the sink. The others are holes. */
+    /** Passes those of the requested sectors that have data to the sink. The others are holes. */
     public void read(ChunkPosition at, long pack, BitSet wanted, SectorSink sink) {
         if (!wanted.isEmpty()) {
             OpenPack opened = open(at, pack);
@@ -168,7 +173,8 @@ public final class PackReader {
     }
 
     /**
-     * Passes an answer for a writer on when {@link OpenChunk#findUncovered} has ended. Never waits.
+     * Delays a writer's lookup result until {@link OpenChunk#findUncovered} has finished. Never
+     * waits.
      */
     public CompletableFuture<ChunkIo.LookupResult> beforeWrites(ChunkIo.LookupResult opened) {
         OpenChunk chunk = opened.chunk();

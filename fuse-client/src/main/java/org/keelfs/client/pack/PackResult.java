@@ -1,10 +1,10 @@
 package org.keelfs.client.pack;
 
 /**
- * The result for one chunk.
+ * The result of packing one chunk.
  *
- * @param dataBytes of the sectors with data that were packed now
- * @param storedBytes of the fragments that were written now
+ * @param dataBytes size of the data sectors that this call packed
+ * @param storedBytes size of the fragments that this call wrote
  */
 public record PackResult(Fate fate, long dataBytes, long storedBytes) {
     /** What has happened to the chunk. */

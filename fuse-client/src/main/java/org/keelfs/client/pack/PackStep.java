@@ -4,7 +4,7 @@ package org.keelfs.client.pack;
 public enum PackStep {
     /** The chunk is frozen, and is read next. */
     READ,
-    /** The rows of the fragments are on their way. The labels are sent next. */
+    /** The rows of the fragments are in flight. The labels are sent next. */
     WRITE,
     /** All fragments are durable, and are read next. */
     READ_BACK,

@@ -28,15 +28,20 @@ import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.schema.Fragment;
 
-/** Encrypts a stream, adds the parity, and stores all fragments durably. Confined to one thread. */
+/**
+ * Writes an erasure-coded chunk (pack): encrypts its stream, computes the parity, and stores all
+ * fragments durably. Confined to one thread.
+ */
 final class PackWriter {
     /** Rows of one WRITE to each node. */
     private static final int BATCH_ROWS = 128;
 
-    /** Batches on their way: the nodes sync some while the next one is encrypted. */
+    /** Number of batches in flight, so that the nodes can sync some while the next is encrypted. */
     private static final int WINDOW = 3;
 
-    /** Attempts of a WRITE without an answer. A busy node refuses for a moment. */
+    /**
+     * Maximum attempts of a WRITE that gets no reply. A busy node refuses requests for a moment.
+     */
     private static final int ATTEMPTS = 4;
 
     private static final long PAUSE_MS = 200;
@@ -58,8 +63,8 @@ final class PackWriter {
     }
 
     /**
-     * Returns the SHA-256 of each fragment when ALL are durable. EAGAIN: begin with other ids and
-     * nodes.
+     * Writes the fragments, and returns the SHA-256 of each once all of them are durable. EAGAIN
+     * means that the caller should start again with different ids and nodes.
      */
     List<byte[]> write(ByteBuffer stream, Runnable beforeLabels) {
         int count = stripes.code().fragments();

@@ -13,8 +13,8 @@ public interface PackedFiles {
     <T> T underLease(Call call, InodeId inode, Function<InodeId, T> query);
 
     /**
-     * An empty position of a file that this client writes has got a pack with this many sectors of
-     * data.
+     * Called when an empty position of a file that this client is writing has received an
+     * erasure-coded chunk (pack) with this many data sectors.
      */
     void onInserted(Call call, InodeId inode, long index, int sectors);
 }

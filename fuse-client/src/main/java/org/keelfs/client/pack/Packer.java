@@ -41,13 +41,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Packs chunks (DESIGN, "Packs"): freeze, read, hash, compress, encrypt, store all fragments, read
- * back without m of them, commit. It holds no lease while it works, so no program waits for it. The
- * server refuses the commit if one has written meanwhile.
+ * Converts replicated chunks to erasure-coded chunks (packs); see DESIGN, "Packs". It freezes and
+ * reads a chunk, hashes, compresses and encrypts it, stores all fragments, reads the pack back
+ * without m of them, and commits. It holds no lease while it works, so no application waits for it.
+ * The server refuses the commit if the chunk was written in the meantime.
  *
  * <p>Thread-safe: each thread packs one chunk, in a {@link PackImage} of its own. Failures are
- * {@link FsException}s, and leave the file as it was. EAGAIN: the chunk changes, or nodes fail.
- * ENXIO: the cluster has too few nodes or hosts for the code.
+ * {@link FsException}s, and leave the file as it was. EAGAIN means that the chunk is changing or
+ * that nodes are failing. ENXIO means that the cluster has too few nodes or hosts for the code.
  */
 public final class Packer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Packer.class);
@@ -73,6 +74,8 @@ public final class Packer implements AutoCloseable {
     private volatile Consumer<PackStep> observer = step -> LOG.debug("The packer is at {}", step);
 
     /**
+     * Creates a packer, which the caller must close.
+     *
      * @param workers starts a virtual thread for each task
      */
     public Packer(
@@ -84,7 +87,10 @@ public final class Packer implements AutoCloseable {
         this.calls = calls;
     }
 
-    /** Tells each step from now on, on the thread that packs. Tests kill processes there. */
+    /**
+     * Sets an observer that is told of each step, on the packing thread. Tests use it to kill
+     * processes at a given step.
+     */
     public void observe(Consumer<PackStep> next) {
         observer = next;
     }
@@ -112,8 +118,8 @@ public final class Packer implements AutoCloseable {
     }
 
     /**
-     * Indexes of the file's chunks from this one on, ascending. A list below {@code limit}, 1,024
-     * at most, is the last one.
+     * Returns the indexes of the file's chunks from {@code first} on, in ascending order. A list
+     * that is shorter than {@code limit}, which is at most 1,024, is the last one.
      */
     public List<Long> chunks(Call call, InodeId inode, long first, int limit) {
         return files.underLease(call, inode, id -> PackParts.await(io.find(id, first, limit)))
@@ -155,7 +161,7 @@ public final class Packer implements AutoCloseable {
     }
 
     /**
-     * The index of the pack that a chunk has or lies over.
+     * Returns the index of the pack that a chunk consists of or overlays.
      *
      * @param verifies whether to read the whole pack, and to throw EIO if its SHA-256 is wrong
      */
@@ -176,13 +182,17 @@ public final class Packer implements AutoCloseable {
     }
 
     /**
-     * The nodes whose bytes reads of this client have rebuilt from parity, as text. Empty: none.
+     * Describes the nodes whose data this client's reads have reconstructed from parity. The text
+     * is empty if there are none.
      */
     public String degradedNodes() {
         return parts.io().degradedNodes();
     }
 
-    /** The nodes of the used chunks that are down or do not answer, as text. Empty: none. */
+    /**
+     * Describes the nodes of the used chunks that are down or unresponsive. The text is empty if
+     * there are none.
+     */
     public String awayNodes() {
         return parts.io().awayNodes();
     }
@@ -213,7 +223,10 @@ public final class Packer implements AutoCloseable {
                 });
     }
 
-    /** A read fails with EIO when a writer has ended its epoch and its lease. */
+    /**
+     * Returns whether the chunk has changed since it was looked up. That can explain an EIO,
+     * because a read fails once a writer has ended the reader's epoch and lease.
+     */
     private boolean hasChanged(Call call, InodeId inode, Found before) {
         long index = before.at.index();
         io.forgetChunks(before.at.inode(), index, index + 1);
@@ -335,8 +348,8 @@ public final class Packer implements AutoCloseable {
     }
 
     /**
-     * Equal chunks have the same bytes and holes. They also want the same code, so that none gets a
-     * weaker one.
+     * Returns the hash that identifies a chunk for deduplication. It covers the bytes and the
+     * holes, and also the erasure code, so that no chunk gets a weaker code than requested.
      */
     private static byte[] identity(ErasureCode code, PackIndex index) {
         MessageDigest all = Sha256.begin();
@@ -355,8 +368,8 @@ public final class Packer implements AutoCloseable {
     }
 
     /**
-     * Nodes have acknowledged none of an older pack's fragments to this packer. So it reads the
-     * data fragments too.
+     * Verifies an existing pack before it is shared. The data fragments are read too, because no
+     * node has acknowledged any of its fragments to this packer.
      */
     private static boolean isRight(OpenPack equal, PackIndex index) {
         ErasureCode code = equal.row().form().code();

@@ -21,13 +21,14 @@ import org.keelfs.model.Stripes;
 import org.keelfs.schema.PackForm;
 
 /**
- * Reads and decrypts sectors of a pack's stream. A fragment that is silent, damaged or has a wrong
- * tag is an erasure: its rows are decoded from k others. Sets of fragments are bit masks. Confined
- * to one thread.
+ * Reads and decrypts sectors from the stream of an erasure-coded chunk (pack). A fragment that is
+ * unreachable, is damaged or has a wrong authentication tag is treated as an erasure, and its rows
+ * are decoded from k other fragments. Sets of fragments are bit masks. Confined to one thread.
  */
 final class StripeReader {
     /**
-     * For the reads of programs: all fragments may be used, and the read waits for silent nodes.
+     * The mask for application reads: all fragments may be used, and the read waits for
+     * unresponsive nodes.
      */
     static final int ANY = -1;
 
@@ -37,7 +38,7 @@ final class StripeReader {
 
     private enum Attempt {
         DONE,
-        /** Enough nodes have answered, and too few with the right bytes. */
+        /** Enough nodes have replied, but too few with the correct bytes. */
         DAMAGED,
         SILENT
     }
@@ -63,7 +64,10 @@ final class StripeReader {
     private int failed;
 
     /**
-     * @param only {@link #ANY}, or the k fragments of a check, which fails at the first erasure
+     * Creates a reader for one pack.
+     *
+     * @param only {@link #ANY}, or the k fragments to use for a verification, which fails at the
+     *     first erasure
      */
     StripeReader(OpenPack pack, int only) {
         this.pack = pack;
@@ -196,9 +200,7 @@ final class StripeReader {
         }
     }
 
-    /**
-     * Reads the same rows from k fragments, and from a further one for each that fails or is late.
-     */
+    /** Reads the same rows from k fragments, and from one more for each that fails or is slow. */
     private Attempt tryDegraded(OpenPack.Places places, Wanted wanted) {
         SortedMap<Integer, SectorRun> rows = rowsOf(wanted.run);
         int needed = maskOf(rows.keySet());
@@ -234,8 +236,8 @@ final class StripeReader {
     }
 
     /**
-     * Finds k fragments whose row gives the right tag for one sector. A node may return wrong bytes
-     * with a right checksum.
+     * Searches for k fragments whose row yields the correct authentication tag for one sector. This
+     * is needed because a node may return wrong bytes with a valid checksum.
      */
     private Attempt trySubsets(OpenPack.Places places, Wanted wanted) {
         int needed = 1 << stripes.fragmentOf(wanted.run.first());

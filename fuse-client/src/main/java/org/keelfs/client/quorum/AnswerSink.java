@@ -5,19 +5,19 @@ import org.keelfs.model.NodeId;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.wire.SectorAnswer;
 
-/** Receives the answers to operations. Called on event loops; never blocks. */
+/** Receives the replies of storage nodes to requests. Called on event loops; never blocks. */
 interface AnswerSink {
     /**
-     * A node answered.
+     * Delivers the reply of a node.
      *
      * @param frame holds the bytes of the values; retain it to keep them
      */
     void onAnswer(NodeId from, RegisterRequest request, SectorAnswer answer, PayloadBuffer frame);
 
-    /** No answer will come. The text names the node and the reason. */
+    /** Reports that no reply will come. The text names the node and the reason. */
     void onFailure(NodeId from, RegisterRequest request, String why);
 
-    /** Whether other nodes have given all answers that are needed. */
+    /** Returns whether other nodes have already given all the replies that are needed. */
     default boolean isSatisfied() {
         return false;
     }

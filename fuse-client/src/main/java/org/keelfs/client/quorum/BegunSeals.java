@@ -6,14 +6,16 @@ import java.util.Map;
 import org.keelfs.model.ChunkId;
 
 /**
- * The epochs in which this session began a seal that the server has not accepted. A session must
- * not seal twice in one epoch (R3 of docs/design/replication.md). Thread-safe.
+ * Tracks the epochs in which this session began to seal a chunk without the server accepting the
+ * seal, because a session must not seal twice in one epoch (R3 of docs/design/replication.md).
+ * Sealing settles a chunk's contents at the start of an epoch. Thread-safe.
  *
- * <p>A chunk may never be opened again after a failed seal. So a full table is replaced by its
- * highest epoch. All epochs come from one counter, so a fresh one lies above it.
+ * <p>A chunk might never be opened again after a failed seal, so entries can accumulate. A full
+ * table is therefore replaced by its highest epoch. All epochs come from one counter, so a fresh
+ * epoch is always above that value.
  */
 final class BegunSeals {
-    /** About 1.5 MB. */
+    /** Maximum size of the table, which then takes about 1.5 MB. */
     static final int CHUNKS_MAX = 16_384;
 
     private final Map<ChunkId, Long> epochs = new HashMap<>();

@@ -40,10 +40,13 @@ import org.keelfs.register.WriteRound;
 import org.keelfs.wire.MessageLimits;
 
 /**
- * Reads and writes encrypted runs of chunks over quorums. It knows the chunks of this mount, and
- * hides layouts, epochs, capabilities, replicas and retries. Thread-safe. Only {@link #handOver}
- * blocks. Futures complete on event loops. They fail with an {@link FsException}, at the latest at
- * the deadline of the operation.
+ * The data path's entry point to the storage nodes. It reads and writes encrypted sector runs of
+ * replicated chunks using majority quorums, and hides layouts, epochs, capabilities, replicas and
+ * retries from its callers. It keeps the table of the chunks that this mount has open, and closes
+ * idle ones when there are too many.
+ *
+ * <p>Thread-safe. Only {@link #handOver} blocks. Futures complete on event loops. They fail with an
+ * {@link FsException}, at the latest at the deadline of the operation.
  */
 public final class ChunkIo implements AutoCloseable {
     /** Purpose of a lookup. */
@@ -59,7 +62,7 @@ public final class ChunkIo implements AutoCloseable {
     /**
      * A chunk to look up.
      *
-     * @param wrappedKey the key for a new chunk; null: do not create one
+     * @param wrappedKey the key for a new chunk, or null if none should be created
      */
     public record ChunkLookup(
             InodeId inode, long chunkIndex, byte @Nullable [] wrappedKey, Use use) {
@@ -75,10 +78,11 @@ public final class ChunkIo implements AutoCloseable {
     }
 
     /**
-     * The answer to a want.
+     * The result of a lookup.
      *
      * @param chunk null when the chunk has no replicas
-     * @param pack has the sectors that have no timestamp at the replicas; 0: they read as zeros
+     * @param pack the erasure-coded chunk (pack) that supplies the sectors that have no timestamp
+     *     at the replicas, or 0 if those sectors read as zeros
      */
     public record LookupResult(@Nullable OpenChunk chunk, long pack) {
         /** A chunk with replicas, or none. */
@@ -100,15 +104,15 @@ public final class ChunkIo implements AutoCloseable {
     private final ChunkReader reader;
 
     /**
-     * Open chunks, each with about 2.5 kB of heap. Above this limit idle ones are closed. A closed
-     * chunk that was written needs a fresh epoch for its next use under this lease, unless it is in
-     * {@link #closed}.
+     * Maximum number of open chunks, each of which takes about 2.5 kB of heap. Above this limit
+     * idle ones are closed. A closed chunk that was written needs a fresh epoch for its next use
+     * under this lease, unless it is in {@link #closed}.
      */
     static final int OPEN_MAX = 16_384;
 
     /**
-     * Open chunks that cost only a call when they are opened again. Above this limit they are
-     * closed soon, before the collector has moved them to the old generation.
+     * Maximum number of open chunks that cost only one call to reopen. Above this limit they are
+     * closed quickly, before the garbage collector has promoted them to the old generation.
      */
     static final int CHEAP_OPEN_MAX = 1_024;
 
@@ -119,7 +123,7 @@ public final class ChunkIo implements AutoCloseable {
 
     private static final long SHED_MS = 100;
 
-    /** A node that takes longer is a reason to wait. */
+    /** A node that takes longer than this is reported as the cause of a wait. */
     private static final long NOTABLE_NS = 300_000_000;
 
     /** A chunk used within this time stays open: an operation may be about to begin. */
@@ -128,8 +132,9 @@ public final class ChunkIo implements AutoCloseable {
     private static final long CHEAP_IDLE_NS = 100_000_000;
 
     /**
-     * A write is done at a majority. The other replicas answer a fraction of a millisecond later,
-     * and only then the next user of the chunk needs no seal.
+     * How long a hand-over waits for outstanding replies. A write completes at a majority, and the
+     * other replicas reply a fraction of a millisecond later. Only then can the next user of the
+     * chunk do without a seal.
      */
     private static final long LAST_ANSWERS_NS = 5_000_000;
 
@@ -138,18 +143,18 @@ public final class ChunkIo implements AutoCloseable {
     private final ScheduledFuture<?> sweeping;
     private final ScheduledFuture<?> shedding;
 
-    /** In the order of files, so that forgetting a file costs only its own chunks. */
+    /** Sorted by file, so that forgetting a file touches only its own chunks. */
     private final ConcurrentNavigableMap<ChunkPosition, ChunkState> chunks =
             new ConcurrentSkipListMap<>();
 
     /**
-     * Closed first chunks of files, of which every replica has everything. This mount goes on in
-     * their epochs, or hands them over with their leases. Otherwise the next user of each small
-     * file would have to seal it. Guarded by itself.
+     * Closed first chunks of files whose replicas are all up to date. This mount can continue in
+     * their epochs, or hand them over with their leases. Otherwise the next user of each small file
+     * would have to seal it. Guarded by its own monitor.
      */
     private final Map<InodeId, WholeChunk> closed = new HashMap<>();
 
-    /** Starts ticking. */
+    /** Creates the chunk table and starts its periodic tasks. */
     public ChunkIo(
             QuorumConfig config,
             LayoutSource layouts,
@@ -179,7 +184,7 @@ public final class ChunkIo implements AutoCloseable {
         workers.execute(() -> repair.sweep(openChunks()));
     }
 
-    /** Of all connections of this mount. */
+    /** Returns the transfer progress of all connections of this mount. */
     public TransferProgress progress() {
         return layouts.progress();
     }
@@ -189,7 +194,10 @@ public final class ChunkIo implements AutoCloseable {
         return opener.rounds();
     }
 
-    /** No write begins any more in an epoch that this mount has, or has asked for. Never waits. */
+    /**
+     * Gives up all epochs that this mount has or has requested, so that no further write begins in
+     * them. Never waits.
+     */
     public void yieldEpochs() {
         opener.shared().yields().incrementAndGet();
     }
@@ -252,8 +260,8 @@ public final class ChunkIo implements AutoCloseable {
     }
 
     /**
-     * Closes some idle chunks when there are too many. Chunks with a replica that is behind go
-     * last: the metadata server then has to repair that replica, which takes longer.
+     * Closes some idle chunks when too many are open. Chunks with a lagging replica are closed
+     * last, because the metadata server then has to repair that replica, which takes longer.
      */
     private void bound() {
         List<OpenChunk> open = openChunks();
@@ -313,7 +321,7 @@ public final class ChunkIo implements AutoCloseable {
         }
     }
 
-    /** The answer to a want if it is known here, otherwise null. */
+    /** Returns the result of a lookup if it is known locally, otherwise null. */
     public @Nullable LookupResult known(InodeId inode, long chunkIndex, Use use) {
         ChunkState state = chunks.get(new ChunkPosition(inode, chunkIndex));
         LookupResult known =
@@ -322,8 +330,8 @@ public final class ChunkIo implements AutoCloseable {
     }
 
     /**
-     * Answers each want by itself, so that none waits for the nodes of another. Unknown chunks cost
-     * one call to the metadata server.
+     * Opens chunks, with a separate future for each so that none waits for the nodes of another.
+     * Unknown chunks cost one call to the metadata server in total.
      */
     public List<CompletableFuture<LookupResult>> openEach(List<ChunkLookup> wants) {
         return opener.open(wants.stream().map(this::state).toList(), wants);
@@ -334,14 +342,15 @@ public final class ChunkIo implements AutoCloseable {
         return opener.delay(new ChunkPosition(inode, chunkIndex));
     }
 
-    /** All answers of {@link #openEach} together, in the order of the wants. */
+    /** Returns all results of {@link #openEach} together, in the order of the lookups. */
     public CompletableFuture<List<LookupResult>> open(List<ChunkLookup> wants) {
         return Futures.all(openEach(wants));
     }
 
     /**
-     * The chunks from this index on, at most {@code limit}. Fewer: there are no more. One call to
-     * the metadata server, however large the holes are.
+     * Returns the chunks from this index on, at most {@code limit} of them. A shorter page means
+     * that there are no more. This takes one call to the metadata server, however large the holes
+     * are.
      */
     public CompletableFuture<ChunkMapPage> find(InodeId inode, long fromIndex, int limit) {
         return opener.find(inode, fromIndex, limit);
@@ -442,7 +451,7 @@ public final class ChunkIo implements AutoCloseable {
                                 + " has passed and the lease is gone");
     }
 
-    /** Reads a run. Uses replicas in {@code avoid} only when no other replica can answer. */
+    /** Reads a run. Uses replicas in {@code avoid} only when no other replica can serve it. */
     public CompletableFuture<ReadValues> read(OpenChunk chunk, SectorRun run, List<NodeId> avoid) {
         return reader.read(chunk, run, avoid, this::reopen);
     }
@@ -503,7 +512,10 @@ public final class ChunkIo implements AutoCloseable {
                                 });
     }
 
-    /** A write in flight counts as missed by all replicas until it is answered. */
+    /**
+     * Retries a timestamp query after a short delay, because a write in flight is treated as missed
+     * by all replicas until they reply.
+     */
     private CompletableFuture<List<StampRun>> stampsLater(
             OpenChunk chunk, SectorRun range, long deadlineNs) {
         if (opener.deadlines().isOver(deadlineNs)) {
@@ -540,7 +552,10 @@ public final class ChunkIo implements AutoCloseable {
         repair.repairSectors(chunk, values, bad);
     }
 
-    /** The position has another pack than this one. Its next use asks the metadata server again. */
+    /**
+     * Records that the position no longer has this pack, so that its next use asks the metadata
+     * server again.
+     */
     public void forgetPack(ChunkPosition at, long pack) {
         Optional.ofNullable(chunks.get(at)).ifPresent(state -> state.forgetPack(pack));
     }
@@ -563,8 +578,8 @@ public final class ChunkIo implements AutoCloseable {
     }
 
     /**
-     * The chunks of which every replica has everything (R4), when no write will follow. Waits for
-     * some milliseconds for the last answers.
+     * Returns the file's chunks whose replicas are all up to date (R4), for use when no write will
+     * follow. Waits a few milliseconds for the last replies.
      */
     public List<WholeChunk> handOver(InodeId inode) {
         var whole = new ArrayList<WholeChunk>();
@@ -599,18 +614,19 @@ public final class ChunkIo implements AutoCloseable {
     }
 
     /**
-     * Nodes for which operations on a file have to wait, as text. Empty: there are none.
+     * Describes the nodes for which operations on a file are waiting. The text is empty if there
+     * are none.
      *
-     * @param inode null: of any file
+     * @param inode the file, or null for any file
      */
     public String awaitedNodes(@Nullable InodeId inode) {
         return nodes.describe(ticker.awaited(inode, NOTABLE_NS));
     }
 
     /**
-     * Why a chunk of a file cannot be opened yet, as text. Null: no chunk waits.
+     * Describes why a chunk of a file cannot be opened yet, or returns null if no chunk is waiting.
      *
-     * @param inode null stands for any file
+     * @param inode the file, or null for any file
      */
     public @Nullable String layoutDelay(@Nullable InodeId inode) {
         return opener.anyDelay(inode) instanceof String why ? "a chunk: " + why : null;

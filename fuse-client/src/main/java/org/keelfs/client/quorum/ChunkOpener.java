@@ -44,8 +44,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Opens chunks in three steps: get the layout, seal if this session is the sealer (R3), and report
- * the chunk as OPEN (R1). Thread-safe; never blocks.
+ * Opens chunks so that they can be read or written. This takes three steps: get the layout from the
+ * metadata server, seal the chunk if this session is the sealer (R3), and report the chunk as OPEN
+ * (R1). Sealing settles the chunk's contents at a majority of replicas at the start of an epoch.
+ * This class also renews the capabilities of open chunks. Thread-safe; never blocks.
  */
 final class ChunkOpener {
     private static final Logger LOG = LoggerFactory.getLogger(ChunkOpener.class);
@@ -71,7 +73,10 @@ final class ChunkOpener {
     private final SpareChunks spares;
     private final Map<OpenChunk, CompletableFuture<?>> renewing = new ConcurrentHashMap<>();
 
-    /** Why each opening in progress had to ask again. An entry goes after the opening has ended. */
+    /**
+     * The reason for the latest retry of each opening in progress. An entry is removed when the
+     * opening finishes.
+     */
     private final Map<ChunkPosition, String> delays = new ConcurrentHashMap<>();
 
     private final BegunSeals sealsBegun = new BegunSeals();
@@ -79,7 +84,7 @@ final class ChunkOpener {
     /**
      * One chunk that is being opened.
      *
-     * @param offeredKey for a new chunk; null: do not create one
+     * @param offeredKey the key for a new chunk, or null if none should be created
      */
     private record Opening(
             ChunkState state,
@@ -142,8 +147,8 @@ final class ChunkOpener {
     }
 
     /**
-     * Whether an operation goes on after a round without a majority. It waits for silent nodes, but
-     * not for nodes that refuse.
+     * Returns whether an operation keeps trying after a round without a majority. It waits for
+     * unresponsive nodes, but not for nodes that refuse.
      */
     boolean waitsOn(OpenChunk chunk, long deadlineNs) {
         boolean paused =
@@ -156,8 +161,8 @@ final class ChunkOpener {
     }
 
     /**
-     * Whether the operation with this deadline has had the time of one attempt. Damage is not
-     * waited for any longer.
+     * Returns whether the operation with this deadline has run for the duration of one attempt. An
+     * operation does not wait longer than that for damage to be repaired.
      */
     boolean isAttemptOver(long deadlineNs) {
         Deadlines attempts = deadlines.ofAttempts();
@@ -202,7 +207,8 @@ final class ChunkOpener {
         var mine = new CompletableFuture<LookupResult>();
         var others = state.join(create, want.use(), mine);
         if (others != null) {
-            // A reader may have joined a writer, and needs no room itself.
+            // A reader that joined a writer's opening retries after ENOSPC, because it needs no
+            // space itself.
             return others.exceptionallyCompose(
                     thrown ->
                             want.use() == ChunkIo.Use.READ
@@ -239,8 +245,10 @@ final class ChunkOpener {
     }
 
     /**
-     * @param ended an epoch that cannot be used any more, or 0. The server draws a fresh epoch only
-     *     if this is still the current one: another session may already use the next
+     * Requests the layouts for these openings, in batches.
+     *
+     * @param ended an epoch that cannot be used any more, or 0. The server allocates a fresh epoch
+     *     only if this one is still current, because another session may already be using the next
      */
     private void ask(List<Opening> openings, long ended) {
         for (int from = 0; from < openings.size(); from += MessageLimits.LAYOUTS_MAX) {
@@ -260,7 +268,9 @@ final class ChunkOpener {
         }
     }
 
-    /** Callers must get an answer even when a bug ends this step. */
+    /**
+     * Fails the opening if a step throws, so that callers get a result even in the case of a bug.
+     */
     private static void guard(Opening opening, CompletableFuture<?> step) {
         var _ =
                 step.exceptionally(
@@ -290,9 +300,9 @@ final class ChunkOpener {
         if (layout.getErrno() == Errno.EAGAIN.number()) {
             again(opening, "another session seals it, or too few nodes are alive", 0);
         } else if (layout.getErrno() == Errno.ENOLCK.number() && isLeased(opening)) {
-            // The first caller asked under an earlier lease. Other callers joined under the present
-            // lease, so ask again. Or the server has just created the file, and grants the lease
-            // with its answer.
+            // Ask again. Either the first caller asked under an earlier lease and other callers
+            // joined under the current one, or the server has just created the file and grants the
+            // lease with its reply.
             again(opening, "the lease came after it was asked for", 0, 0);
         } else if (layout.getErrno() != 0) {
             String advice = layout.getErrno() == Errno.EIO.number() ? "; see `keelfs fsck`" : "";
@@ -316,7 +326,10 @@ final class ChunkOpener {
         return layouts.isLeased(opening.state.position.inode(), opening.offeredKey != null);
     }
 
-    /** ENOLCK: the lease of the request is gone. */
+    /**
+     * Converts the error of a layout to an exception. ENOLCK, which means that the request's lease
+     * is gone, becomes EIO.
+     */
     private static FsException refused(Layout layout, String message) {
         boolean unleased = layout.getErrno() == Errno.ENOLCK.number();
         return new FsException(unleased ? Errno.EIO : Errno.of(layout.getErrno()), message);
@@ -347,8 +360,8 @@ final class ChunkOpener {
     private void onChunk(Opening opening, Layout layout, long yields) {
         layout.getReplicasList().forEach(shared.nodes()::learn);
         OpenChunk known = opening.state.open();
-        // The server decides the mode: the lease may have become WRITE while the answer was on its
-        // way.
+        // The server decides the mode, because the lease may have become WRITE while the reply was
+        // in flight.
         ChunkGrant grant =
                 grant(layout, layout.getWritable() ? ChunkGrant.Mode.WRITE : ChunkGrant.Mode.READ);
         if (known != null && known.grant().equals(grant) && known.stale() == 0) {
@@ -380,7 +393,10 @@ final class ChunkOpener {
         }
     }
 
-    /** The offered key is random. A chunk with this key was created by this call. */
+    /**
+     * Returns whether this call created the chunk. The offered key is random, so no other chunk can
+     * have it.
+     */
     private static boolean isCreatedHere(Opening opening, Layout layout) {
         return opening.offeredKey != null
                 && layout.getPack() == 0
@@ -425,9 +441,9 @@ final class ChunkOpener {
     private void onSeal(Opening opening, OpenChunk chunk, SealOutcome outcome) {
         switch (outcome) {
             case SealOutcome.Sealed opened -> {
-                // A majority is sealed, so the chunk is OPEN (R1). Only this session knows it:
-                // other mounts wait for the report. Without a report the server draws another
-                // epoch (R3).
+                // A majority is sealed, so the chunk is OPEN (R1). Only this session knows that,
+                // and other mounts wait for the report. Without a report the server allocates
+                // another epoch (R3).
                 chunk.open(ChunkSession.opened(chunk.grant(), opened, counters));
                 var reported = report(chunk);
                 if (opening.use == ChunkIo.Use.FREEZE) {
@@ -497,7 +513,7 @@ final class ChunkOpener {
         if (delays.put(position, why) == null) {
             var _ = opening.result.whenComplete((_, _) -> delays.remove(position));
         }
-        // A quarter of the time so far: a long wait costs few calls.
+        // Pause for a quarter of the time elapsed so far, so that a long wait costs few calls.
         long leftMs = (opening.deadlineNs - System.nanoTime()) / 1_000_000;
         long pauseMs =
                 Math.clamp((config.operationTimeoutMs() - leftMs) / 4, pauseMinMs, WAIT_MAX_MS);

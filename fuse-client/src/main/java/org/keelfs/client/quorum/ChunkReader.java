@@ -25,7 +25,11 @@ import org.keelfs.register.ValueRun;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Reads runs of chunks from their replicas. Thread-safe. */
+/**
+ * Reads sector runs of chunks from their replicas. Each read plans which replicas have the data and
+ * runs quorum rounds against them. It retries while writes are in flight or a replica is catching
+ * up, and reopens the chunk if its epoch has ended. Thread-safe.
+ */
 final class ChunkReader {
     private static final Logger LOG = LoggerFactory.getLogger(ChunkReader.class);
 
@@ -51,6 +55,8 @@ final class ChunkReader {
     }
 
     /**
+     * Creates the reader of a mount.
+     *
      * @param leased see {@link ReadRound.ReadLease#isValid}
      */
     ChunkReader(
@@ -78,8 +84,8 @@ final class ChunkReader {
     }
 
     /**
-     * One read. It plans and runs rounds until the read is answered or its time is over. Confined
-     * to its futures.
+     * One read, which plans and runs rounds until it has a result or its deadline has passed. Its
+     * state is used only by its own chain of futures.
      */
     private final class RunRead {
         private final SectorRun run;
@@ -90,13 +96,21 @@ final class ChunkReader {
         private OpenChunk chunk;
         private long againMs = AGAIN_FIRST_MS;
 
-        /** Each fresh epoch follows a pause. The pauses grow, also when the epochs do not help. */
+        /**
+         * Whether the read has paused since it last requested a fresh epoch, which it must do
+         * before it requests another. The pauses keep growing, even if fresh epochs do not help.
+         */
         private boolean hasPaused;
 
-        /** Another read of the chunk has just failed, so this one gets little time. */
+        /**
+         * Whether another read of the chunk has just failed, so that this one gets a short timeout.
+         */
         private boolean isShort;
 
-        /** Each replica has a bad sector in the run, but perhaps not the same one. */
+        /**
+         * Whether to read sector by sector, because each replica has a bad sector in the run, but
+         * perhaps not the same one.
+         */
         private boolean isBySector;
 
         RunRead(OpenChunk chunk, SectorRun run, List<NodeId> avoid, Reopener reopener) {
@@ -128,7 +142,10 @@ final class ChunkReader {
             }
         }
 
-        /** Waits for writes in flight. A write that is not sent any more ends with its epoch. */
+        /**
+         * Waits for writes in flight. A write that is no longer being sent is settled by ending its
+         * epoch.
+         */
         private void settle(List<StampRun> unsettled) {
             reopenOrRetry(unsettled, "writes of " + unsettled.getFirst().run() + " are in doubt");
         }
@@ -205,7 +222,10 @@ final class ChunkReader {
                             .whenComplete((_, thrown) -> onOutcomes(drivers, outcomes, thrown));
         }
 
-        /** A suspect node gets probes too. Their answers show when it is well again. */
+        /**
+         * Chooses how many replicas to ask first. If any node is suspect, all are asked, because
+         * its replies to the probes show when it has recovered.
+         */
         private ReadRound.FirstAsked firstAsked() {
             return chunk.grant().set().nodes().stream().anyMatch(nodes::isSuspect)
                     ? ReadRound.FirstAsked.ALL
@@ -296,7 +316,8 @@ final class ChunkReader {
         }
 
         /**
-         * No repair brings back a sector that all replicas have lost, so its read does not wait.
+         * Handles a round in which no replica could supply the data. The read fails at once if all
+         * replicas have lost a sector, because no repair can restore it.
          */
         private void onNoSource(List<NodeId> damaged) {
             boolean isAtAll = damaged.containsAll(chunk.grant().set().nodes());

@@ -24,21 +24,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Brings replicas up to date that missed runs (R5, R7), and repairs sectors that replicas lost.
- * Works in the background. Thread-safe.
+ * Repairs the replicas of open chunks in the background. It brings replicas that missed writes up
+ * to date (R5, R7), and rewrites sectors that a replica has lost or corrupted. Thread-safe.
  */
 final class ChunkRepair {
     private static final Logger LOG = LoggerFactory.getLogger(ChunkRepair.class);
 
     /**
-     * Catch-ups at a time. Enough to keep a returned node busy, and few enough to leave room for
-     * the mount's own work.
+     * Maximum number of concurrent catch-ups: enough to keep a returning node busy, and few enough
+     * to leave capacity for the mount's own work.
      */
     private static final int CATCH_UPS_MAX = 8;
 
     /**
-     * A replica with outstanding answers is left alone for this long. Repairing a replica that is
-     * only late would double its work.
+     * A replica with outstanding replies is left alone for this long, because repairing a replica
+     * that is merely slow would double its work.
      */
     private static final long LATE_NS = 30_000_000_000L;
 
@@ -52,7 +52,7 @@ final class ChunkRepair {
     private final Semaphore permits = new Semaphore(CATCH_UPS_MAX);
     private final Set<Target> underWay = ConcurrentHashMap.newKeySet();
 
-    /** Replicas that wait for a permit. Every sweep makes this list again. */
+    /** Replicas that are waiting for a permit. Every sweep rebuilds this queue. */
     private final Queue<Target> due = new ConcurrentLinkedQueue<>();
 
     private final Set<Damage> beingRepaired = ConcurrentHashMap.newKeySet();
@@ -89,7 +89,10 @@ final class ChunkRepair {
         }
     }
 
-    /** A node that does not answer is tried now and then. So its return is noticed. */
+    /**
+     * Queues a catch-up if one is due. An unresponsive node is tried from time to time, so that its
+     * return is noticed.
+     */
     private void maybeCatchUp(Target target, long sinceNs, long nowNs) {
         if (nodes.link(target.node).isOverloaded()
                 && target.chunk.hasMajorityWithout(
@@ -99,7 +102,7 @@ final class ChunkRepair {
         }
         boolean late = target.chunk.isAwaited(target.node);
         if (late && opener.deadlines().progress().isUnderWay()) {
-            return; // The bytes are on their way.
+            return; // The data is still in flight.
         }
         long patienceNs = late ? LATE_NS : isSealed(target.chunk, target.node) ? 1 : 0;
         if (nowNs - sinceNs >= patienceNs) {
@@ -119,7 +122,10 @@ final class ChunkRepair {
         }
     }
 
-    /** A reader waits for this catch-up. */
+    /**
+     * Starts catch-ups for the chunk's lagging replicas without waiting for a sweep, because a
+     * reader is waiting.
+     */
     void catchUp(OpenChunk chunk) {
         if (!chunk.mayRepair()) {
             return;
@@ -225,7 +231,8 @@ final class ChunkRepair {
 
     /**
      * Writes correct values to replicas that returned wrong bytes for the same timestamps. Their
-     * checksums were right, so the damage came earlier, or the replica lies.
+     * checksums were valid, so either the damage occurred before the checksum was computed or the
+     * replica is lying.
      */
     void repairSectors(OpenChunk chunk, ReadValues values, List<NodeId> bad) {
         if (!chunk.mayRepair()) {

@@ -10,7 +10,11 @@ import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.ReadRound;
 import org.keelfs.register.WholeChunk;
 
-/** One chunk of a file: open, absent, or being opened. Guarded by itself. */
+/**
+ * The mount's knowledge of one chunk position of a file: open, absent, erasure-coded (packed), or
+ * being opened. Concurrent callers share an opening in progress through this object. Guarded by its
+ * own monitor.
+ */
 final class ChunkState {
     final ChunkPosition position;
 
@@ -19,7 +23,7 @@ final class ChunkState {
     /** Changed under the monitor. Volatile, because a round reads it under the chunk's monitor. */
     private volatile @Nullable OpenChunk open;
 
-    /** The answer while the chunk has no replicas: it is absent or packed. */
+    /** The lookup result while the chunk has no replicas, because it is absent or packed. */
     @GuardedBy("this")
     private @Nullable LookupResult bare;
 
@@ -42,8 +46,10 @@ final class ChunkState {
     volatile long wantedNs = System.nanoTime();
 
     /**
-     * @param closed the chunk as this mount has closed it under its present lease, or null
-     * @param lease the lease from before the first request for a layout
+     * Creates the state of a position that has yet to be opened.
+     *
+     * @param closed the chunk as this mount closed it under its current lease, or null
+     * @param lease the lease that was held before the first request for a layout
      */
     ChunkState(ChunkPosition position, @Nullable WholeChunk closed, ReadRound.ReadLease lease) {
         this.lease = lease;
@@ -79,12 +85,15 @@ final class ChunkState {
         return open;
     }
 
-    /** Whether no write can have gone past this chunk, neither of this mount nor of another. */
+    /**
+     * Returns whether this chunk is still the open one and its lease is valid, so that no write, by
+     * this mount or another, can have bypassed it.
+     */
     boolean isLeased(OpenChunk chunk) {
         return chunk.equals(open) && lease.isValid();
     }
 
-    /** The known answer if it is good for this use, otherwise null. */
+    /** Returns the known lookup result if it is suitable for this use, otherwise null. */
     synchronized @Nullable LookupResult usable(boolean create, ChunkIo.Use use, boolean writeHeld) {
         OpenChunk chunk = open;
         if (chunk != null) {
@@ -133,7 +142,7 @@ final class ChunkState {
         return null;
     }
 
-    /** The opening has ended. Null: there is no such chunk. */
+    /** Completes an opening. A null chunk means that there is no such chunk. */
     void opened(CompletableFuture<LookupResult> mine, @Nullable OpenChunk chunk) {
         answered(mine, new LookupResult(chunk));
     }
@@ -141,8 +150,8 @@ final class ChunkState {
     void answered(CompletableFuture<LookupResult> mine, LookupResult answer) {
         OpenChunk chunk = answer.chunk();
         synchronized (this) {
-            // A later opening may have made a chunk here already.
-            // A reader's answer may also come after the writer's copy of its chunk.
+            // A later opening may already have stored a chunk here. A reader's reply may also
+            // arrive after the writer's copy of its chunk.
             boolean isLate = chunk != null && open != null && open.epoch() > chunk.epoch();
             if (!isLate && (chunk != null || mine.equals(opening))) {
                 open = chunk;
@@ -167,7 +176,10 @@ final class ChunkState {
         }
     }
 
-    /** The lease is gone. An answer that is still on its way does not count either. */
+    /**
+     * Forgets the chunk because the lease is gone. The result of an opening still in flight is
+     * invalidated too.
+     */
     synchronized void forget() {
         forgotten = true;
         if (open != null) {

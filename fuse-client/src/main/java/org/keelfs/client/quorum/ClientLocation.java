@@ -7,13 +7,13 @@ import org.keelfs.wire.NameHash;
 import org.keelfs.wire.proto.MetadataProto.Replica;
 
 /**
- * Where a client runs.
+ * Where a client runs, which is used to prefer nearby storage nodes.
  *
- * @param hostname empty: not known
- * @param rack empty: that of the storage nodes on its host
+ * @param hostname the host's name, or empty if it is unknown
+ * @param rack the host's rack, or empty to use the rack of the storage nodes on that host
  */
 public record ClientLocation(String hostname, String rack) {
-    /** Only addresses tell which nodes are near. */
+    /** An unknown location, from which nearby nodes can be recognized only by their addresses. */
     public static final ClientLocation UNKNOWN = new ClientLocation("", "");
 
     /**

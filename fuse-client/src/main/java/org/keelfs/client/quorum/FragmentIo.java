@@ -21,8 +21,8 @@ import org.keelfs.wire.proto.MetadataProto.Replica;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
 
 /**
- * Single operations at single nodes, for packs. A fragment has one node and never changes, so it
- * needs no round. Thread-safe; never blocks.
+ * Sends single operations to single storage nodes, for erasure-coded chunks (packs). A fragment is
+ * stored on one node and never changes, so it needs no quorum round. Thread-safe; never blocks.
  */
 public final class FragmentIo {
     private final ChunkOpener opener;
@@ -55,17 +55,20 @@ public final class FragmentIo {
         holders.forEach(nodes::learn);
     }
 
-    /** Whether the node is late now, or was late or failed lately. */
+    /** Returns whether the node is slow now, or has recently been slow or failed. */
     public boolean isSuspect(NodeId node) {
         return nodes.isSuspect(node);
     }
 
-    /** Whether the last call to the node got no answer. */
+    /** Returns whether the last call to the node got no reply. */
     public boolean isSilent(NodeId node) {
         return nodes.isSilent(node);
     }
 
-    /** Whether bytes are on their way over a slow link. Another node would be no faster. */
+    /**
+     * Returns whether data is in flight over a slow link, in which case another node would be no
+     * faster.
+     */
     public boolean isTransferring(NodeId node) {
         return nodes.isTransferring(node);
     }
@@ -85,12 +88,18 @@ public final class FragmentIo {
         nodes.onDegraded(pack, without);
     }
 
-    /** The nodes whose bytes reads have rebuilt from parity so far, as text. Empty: none. */
+    /**
+     * Describes the nodes whose data reads have reconstructed from parity so far. The text is empty
+     * if there are none.
+     */
     public String degradedNodes() {
         return nodes.degraded();
     }
 
-    /** The nodes of the used chunks that are down or do not answer, as text. Empty: none. */
+    /**
+     * Describes the nodes of the used chunks that are down or unresponsive. The text is empty if
+     * there are none.
+     */
     public String awayNodes() {
         return nodes.away();
     }
@@ -140,9 +149,9 @@ public final class FragmentIo {
     }
 
     /**
-     * The written runs of a chunk as a majority of its sealed replicas has them, {@link #joined}.
-     * So one lying node cannot leave sectors out of a pack. Fails with EAGAIN when the epoch has
-     * ended, else with EIO.
+     * Returns the written runs of a chunk as a majority of its sealed replicas has them, {@link
+     * #joined}, so that a single lying node cannot cause sectors to be left out of a pack. Fails
+     * with EAGAIN if the epoch has ended, and with EIO otherwise.
      */
     public CompletableFuture<List<StampRun>> agreedStamps(OpenChunk chunk) {
         ReplicaSet set = chunk.grant().set();
@@ -202,7 +211,10 @@ public final class FragmentIo {
         return agreed;
     }
 
-    /** The same sectors in the fewest runs. Replicas may split runs at different places. */
+    /**
+     * Merges adjacent runs into as few as possible, because replicas may split the same sectors at
+     * different places.
+     */
     public static List<StampRun> joined(List<StampRun> runs) {
         var joined = new ArrayList<StampRun>();
         for (StampRun next : runs) {

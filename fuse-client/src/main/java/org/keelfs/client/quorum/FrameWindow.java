@@ -1,13 +1,14 @@
 package org.keelfs.client.quorum;
 
 /**
- * The number of frames with bytes that may be in flight to one node, in one direction. The window
- * follows the product of rate and delay, as in BBR (Cardwell et al., "BBR: Congestion-Based
- * Congestion Control", 2016). A state machine; its {@link NodeLink} guards it.
+ * Limits the number of data frames in flight to one node, in one direction. The window follows the
+ * bandwidth-delay product, as in BBR (Cardwell et al., "BBR: Congestion-Based Congestion Control",
+ * 2016). A state machine that is guarded by its {@link NodeLink}.
  *
- * <p>The delay is the shortest latency of a frame lately: a round trip, and for writes a sync. The
- * rate is the number of frames in flight divided by their latency (Little's law). So the window
- * grows while latencies stay near the delay, and shrinks when frames only queue.
+ * <p>The delay is the shortest recent latency of a frame, which includes a round trip and, for
+ * writes, a sync. The rate is the number of frames in flight divided by their latency (Little's
+ * law). The window therefore grows while latencies stay near the delay, and shrinks when additional
+ * frames only queue.
  */
 final class FrameWindow {
     /** Two frames hide one round trip behind sending, two more a group commit. */
@@ -16,7 +17,10 @@ final class FrameWindow {
     /** Frames have about 1 MiB. A connection takes 32 MiB. */
     static final int FRAMES_MAX = 24;
 
-    /** So few frames hardly wait for each other. Their latency is the delay. */
+    /**
+     * With this few frames in flight there is hardly any queueing, so their latency measures the
+     * delay.
+     */
     static final int FRAMES_UNQUEUED = 2;
 
     /**
@@ -25,7 +29,7 @@ final class FrameWindow {
      */
     private static final int GAIN = 4;
 
-    /** Each answer moves the window by this part of the way. */
+    /** Each reply moves the window this fraction of the way to its target. */
     private static final double SMOOTHING = 0.25;
 
     /** The delay is measured anew after this time: a disk or a route may have become slower. */
@@ -44,9 +48,9 @@ final class FrameWindow {
     }
 
     /**
-     * A frame was answered.
+     * Updates the window when a frame has received its reply.
      *
-     * @param inFlight frames with bytes in flight when it was sent, itself included
+     * @param inFlight data frames in flight when it was sent, including itself
      */
     void onAnswer(int inFlight, long sentNs, long nowNs) {
         long latencyNs = Math.max(1, nowNs - sentNs);
@@ -59,7 +63,7 @@ final class FrameWindow {
         draining = expired;
         double wanted =
                 Math.clamp((double) GAIN * inFlight * delayNs / latencyNs, FRAMES_MIN, FRAMES_MAX);
-        // A program that has little to send says nothing about the rate of the node.
+        // An application that has little to send reveals nothing about the node's rate.
         if (wanted > frames || latencyNs > GAIN * delayNs) {
             frames += (wanted - frames) * SMOOTHING;
         }

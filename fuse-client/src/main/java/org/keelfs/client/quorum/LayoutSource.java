@@ -12,18 +12,22 @@ import org.keelfs.wire.proto.MetadataProto.LayoutWant;
 import org.keelfs.wire.proto.MetadataProto.UnusedChunk;
 import org.keelfs.wire.proto.PackProto.PackGrant;
 
-/** Source of layouts: the metadata server, called through client.meta. */
+/**
+ * What the quorum code needs from the metadata server and the mount's session, which is reached
+ * through client.meta. This is mainly layouts: the replicas, epoch, key and capabilities of a
+ * chunk.
+ */
 public interface LayoutSource {
     /**
-     * Layouts in the order of the wants, in one call. Fails with an FsException.
+     * Fetches layouts in one call, in the order of the requests. Fails with an FsException.
      *
      * @param wants at most {@link org.keelfs.wire.MessageLimits#LAYOUTS_MAX}
      */
     CompletableFuture<List<Layout>> layouts(List<LayoutWant> wants);
 
     /**
-     * The pack at a position, with capabilities for its fragments. A refusal is an errno in the
-     * answer.
+     * Fetches the erasure-coded chunk (pack) at a position, with capabilities for its fragments. A
+     * refusal is returned as an errno in the reply.
      */
     CompletableFuture<PackGrant> openPack(ChunkPosition at, long pack);
 
@@ -32,7 +36,10 @@ public interface LayoutSource {
      */
     CompletableFuture<Boolean> sealed(ChunkId chunk, long epoch);
 
-    /** The numbers of the next files that this mount creates. Empty: they get no spare chunks. */
+    /**
+     * Returns the inode numbers of the next files that this mount will create. An empty list means
+     * that no spare chunks are prepared for them.
+     */
     default List<InodeId> nextInodes(int count) {
         return List.of();
     }
@@ -63,7 +70,10 @@ public interface LayoutSource {
     /** The lease that is held now. A later lease of the inode does not make it valid again. */
     ReadRound.ReadLease lease(InodeId inode);
 
-    /** Of all connections of this mount: a layout may wait for commands, and these for bytes. */
+    /**
+     * Returns the transfer progress of all connections of this mount. All are relevant, because a
+     * layout may wait for commands, which may in turn wait for data.
+     */
     default TransferProgress progress() {
         return TransferProgress.NONE;
     }

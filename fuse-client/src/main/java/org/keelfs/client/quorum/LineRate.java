@@ -3,31 +3,35 @@ package org.keelfs.client.quorum;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A lower bound of the rate at which this client can send. A state machine; {@link WriteRelay}
- * guards it.
+ * Estimates a lower bound of the rate at which this client can send over its network link. A state
+ * machine that is guarded by {@link WriteRelay}.
  *
- * <p>A flight is a series of frames that overlap in time. All its bytes crossed the line between
- * the first departure and the last arrival. So slow disks and busy processors can only lower a
- * sample, and the best recent sample is the estimate, as in BBR (Cardwell et al., 2016).
+ * <p>A flight is a series of frames that overlap in time. All its bytes crossed the link between
+ * the first departure and the last arrival, so slow disks and busy processors can only lower a
+ * sample. The best recent sample is therefore the estimate, as in BBR (Cardwell et al., 2016).
  */
 final class LineRate {
     /**
-     * A token bucket may let so many bytes pass at any rate. A short flight counts without them.
+     * A token bucket may let this many bytes pass at any rate, so they are subtracted from a short
+     * flight.
      */
     private static final int BURST_BYTES = 2 << 20;
 
-    /** A flight of this duration counts with all its bytes. */
+    /** A flight of at least this duration is measured with all its bytes. */
     private static final long SAMPLE_NS_MIN = 100_000_000;
 
     private static final long FLIGHT_NS_MAX = 1_000_000_000L;
 
     /**
-     * A flight misses the frames that were under way at its start. So it lasts several of their
-     * latencies.
+     * A flight lasts several frame latencies, because it omits the frames that were already in
+     * transit when it began.
      */
     private static final int FLIGHT_LATENCIES = 4;
 
-    /** A sample counts for one to two such periods of sending. An idle line forgets nothing. */
+    /**
+     * A sample remains valid for one to two such periods of sending. Samples do not expire while
+     * the link is idle.
+     */
     private static final long PERIOD_NS = 5_000_000_000L;
 
     private long firstNs;
@@ -37,7 +41,9 @@ final class LineRate {
     private double best;
     private double bestBefore;
 
-    /** Frames that left before this time are not counted. Null: all are. */
+    /**
+     * Frames that were sent before this time are ignored. Null means that all frames are counted.
+     */
     private @Nullable Long sinceNs;
 
     /** Bytes a second, or 0 before the first sample. */
@@ -46,8 +52,9 @@ final class LineRate {
     }
 
     /**
-     * The rate to expect of a single run. The last flight counts too, however short it was.
-     * Otherwise one late answer would stay the estimate of a client that writes only short runs.
+     * Returns the rate to expect for a single run. The last flight is considered too, however short
+     * it was, because one late reply would otherwise remain the estimate of a client that writes
+     * only short runs.
      */
     double burstBytesPerSecond() {
         return Math.max(bytesPerSecond(), rateOf(flightBytes));
@@ -58,7 +65,9 @@ final class LineRate {
     }
 
     /**
-     * @param arrivedNs when the node had the frame, at the latest
+     * Records a frame that has reached its node.
+     *
+     * @param arrivedNs the latest time at which the node can have received the frame
      */
     void onDelivered(int bytes, long sentNs, long arrivedNs) {
         if (sinceNs != null && sentNs - sinceNs < 0) {

@@ -24,7 +24,10 @@ import org.keelfs.wire.proto.MetadataProto.MountReport;
  * open, and only on nodes that it reaches. The server repairs the rest. Thread-safe.
  */
 public final class MissedWrites {
-    /** A node is not probed for longer after its last failed request: it may have been removed. */
+    /**
+     * A node is probed for this long after its last failed request, and no longer because it may
+     * have been removed.
+     */
     private static final long PROBED_NS = TimeUnit.MINUTES.toNanos(5);
 
     /** Closed connections fail their calls at once. This bounds the wait on a busy host. */
@@ -33,6 +36,8 @@ public final class MissedWrites {
     private static final long POLL_INTERVAL_NS = TimeUnit.MILLISECONDS.toNanos(1);
 
     /**
+     * A node whose last request got no reply.
+     *
      * @param atNs time of the last failed request
      * @param confirmed whether a probe has failed too
      */
@@ -44,7 +49,7 @@ public final class MissedWrites {
     @GuardedBy("this")
     private final Set<MissedWrite> unreported = new LinkedHashSet<>();
 
-    /** In the last report, which the server has not answered yet. */
+    /** The missed writes in the last report, which the server has not acknowledged yet. */
     @GuardedBy("this")
     private final Set<MissedWrite> reported = new LinkedHashSet<>();
 
@@ -55,7 +60,9 @@ public final class MissedWrites {
     }
 
     /**
-     * @param answer null: none will come
+     * Records the outcome of a request.
+     *
+     * @param answer the node's reply, or null if none will come
      * @param excused whether a refused write needs no repair
      */
     void onSettled(
@@ -97,7 +104,7 @@ public final class MissedWrites {
                         : missed.toBuilder().clearChunk().clearEpochChanged().build());
     }
 
-    /** Nodes that did not answer their last request. */
+    /** Returns the nodes that did not reply to their last request. */
     List<NodeId> toProbe() {
         long nowNs = System.nanoTime();
         failing.values().removeIf(each -> nowNs - each.atNs > PROBED_NS);

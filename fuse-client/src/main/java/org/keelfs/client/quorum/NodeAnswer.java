@@ -5,11 +5,11 @@ import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.register.RegisterReply;
 
 /**
- * A node's answer to a single operation. Release it once.
+ * A node's reply to a single operation. It must be released exactly once.
  *
- * @param reply null: the node has not answered, or has refused the capability
+ * @param reply null if the node did not reply or refused the capability
  * @param frame holds the bytes of the values
- * @param why there is no reply; else empty
+ * @param why the reason why there is no reply, or empty if there is one
  */
 public record NodeAnswer(@Nullable RegisterReply reply, PayloadBuffer frame, String why) {
     static NodeAnswer none(String why) {

@@ -16,7 +16,11 @@ import org.keelfs.wire.proto.MetadataProto.Replica;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Connections to the storage nodes of all layouts. Thread-safe; never blocks. */
+/**
+ * The client's connections to storage nodes, with one {@link NodeLink} for each node that a layout
+ * has named. It follows nodes that change their address, and tracks which are slow, unresponsive or
+ * removed, so that reads and writes can choose among replicas. Thread-safe; never blocks.
+ */
 public final class NodeConnections implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(NodeConnections.class);
 
@@ -135,7 +139,8 @@ public final class NodeConnections implements AutoCloseable {
     }
 
     /**
-     * Writers may all wait for the buffers that a hung node holds. Call it several times a second.
+     * Sheds the backlogs of overloaded nodes, because all writers could otherwise end up waiting
+     * for the buffers that a hung node holds. Call it several times a second.
      */
     void shedBacklogs() {
         double slowBelow =
@@ -153,8 +158,9 @@ public final class NodeConnections implements AutoCloseable {
     }
 
     /**
-     * Whether a slow transfer to or from this node is going on. While other nodes fill the line,
-     * TCP may starve this one for many seconds.
+     * Returns whether a slow transfer to or from this node is in progress. Transfers of other nodes
+     * are considered too, because TCP may starve this node for many seconds while they saturate the
+     * link.
      */
     boolean isTransferring(NodeId node) {
         Dialed dialed = links.get(node);
@@ -170,12 +176,15 @@ public final class NodeConnections implements AutoCloseable {
         return distances.isOnThisHost(node);
     }
 
-    /** Whether the last call to the node got no answer. */
+    /** Returns whether the last call to the node got no reply. */
     boolean isSilent(NodeId node) {
         return links.get(node) instanceof Dialed dialed && dialed.link.isSilent();
     }
 
-    /** Whether a silent node may come back. One that an administrator has removed does not. */
+    /**
+     * Returns whether an unresponsive node may come back, which is false if an administrator has
+     * removed it.
+     */
     boolean mayReturn(NodeId node) {
         return !removed.contains(node);
     }
@@ -195,7 +204,7 @@ public final class NodeConnections implements AutoCloseable {
         return missed;
     }
 
-    /** Asks the nodes that did not answer their last request. Call it every few seconds. */
+    /** Probes the nodes that did not reply to their last request. Call it every few seconds. */
     public void probe() {
         for (NodeId node : missed.toProbe()) {
             Dialed dialed = links.get(node);
@@ -205,13 +214,13 @@ public final class NodeConnections implements AutoCloseable {
         }
     }
 
-    /** Whether a node answers at the address that the metadata server has just named. */
+    /** Probes whether a node responds at the address that the metadata server has just named. */
     public CompletableFuture<Boolean> probe(Replica replica) {
         learn(replica);
         return link(new NodeId(replica.getNode())).probe();
     }
 
-    /** Warns of silent nodes, with one line a second at most. */
+    /** Logs a warning about unresponsive nodes, at most one line a second. */
     void warn(String line) {
         warnings.say("unreachable nodes", line);
     }

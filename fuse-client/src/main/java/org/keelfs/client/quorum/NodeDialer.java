@@ -6,7 +6,8 @@ import org.keelfs.rpc.RpcClient;
 @FunctionalInterface
 public interface NodeDialer {
     /**
-     * Connects with the first call. Never blocks. The node has to show a certificate of this name.
+     * Returns a client that connects at its first call. Never blocks. The node must present a
+     * certificate with this name.
      */
     RpcClient connect(String name, String host, int port);
 }

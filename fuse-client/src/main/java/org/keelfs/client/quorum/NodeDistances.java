@@ -16,7 +16,8 @@ final class NodeDistances {
     private final ConcurrentHashMap<NodeId, Located> nodes = new ConcurrentHashMap<>();
 
     /**
-     * The rack of the setting, else those of the nodes on this host. A local cluster has several.
+     * The configured rack, or else the racks of the nodes on this host. A local cluster has
+     * several.
      */
     private volatile Set<Integer> ownRacks;
 

@@ -32,23 +32,27 @@ import org.keelfs.wire.proto.NodeProto.SectorBatchRequest;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
 
 /**
- * Sends operations to one storage node. While enough frames are in flight, further operations wait
- * and then leave together in the next frame. Thread-safe; never blocks.
+ * Batches the operations for one storage node into frames, with flow control. While enough frames
+ * are in flight, further operations are queued and then sent together in the next frame. The link
+ * also tracks whether the node is slow, overloaded or unresponsive, and sheds queued operations so
+ * that one bad node cannot stall the mount. Thread-safe; never blocks.
  */
 final class NodeLink {
     /**
-     * Frames without bytes in flight. They do not count for the {@link FrameWindow}s, so that
-     * probes never wait for megabytes.
+     * Maximum number of frames without data in flight. They are not counted in the {@link
+     * FrameWindow}s, so that probes never wait behind megabytes of data.
      */
     private static final int SMALL_FRAMES_MAX = 4;
 
     /**
-     * Frames that are sent at once even with few operations. So a single reader does not wait for
-     * another.
+     * Number of frames that are sent immediately even with few operations, so that one reader does
+     * not wait for another.
      */
     private static final int FRAMES_FREE = 2;
 
-    /** Waiting bytes and operations from which a frame is worth sending beside others. */
+    /**
+     * Queued bytes, or operations, from which a frame is worth sending while others are in flight.
+     */
     private static final int FULL_BYTES = 128 << 10;
 
     private static final int FULL_OPERATIONS = 16;
@@ -59,32 +63,44 @@ final class NodeLink {
      */
     private static final int BACKLOG_BYTES_MAX = 8 << 20;
 
-    /** Operations without bytes that may wait for a node although their rounds have ended. */
+    /**
+     * Maximum number of operations without data that stay queued for a node after their rounds have
+     * finished.
+     */
     private static final int SMALL_BACKLOG_MAX = 4_096;
 
     /** A slow node is overloaded if a write that a majority has stored has waited this long. */
     static final long QUEUED_NS_MAX = 500_000_000;
 
-    /** It then counts as overloaded for this long. Each new trial may delay writers once. */
+    /**
+     * How long a node is considered overloaded. Each new trial afterwards may delay writers once.
+     */
     private static final long OVERLOADED_NS = 10_000_000_000L;
 
-    /** A frame that takes longer may have met a slow link. */
+    /** A frame that takes longer than this may indicate a slow link. */
     private static final long SLOW_FRAME_NS = 250_000_000;
 
-    /** A line counts as narrow for this long after a frame has arrived slowly. */
+    /**
+     * A link is considered to have low bandwidth for this long after a frame has arrived slowly.
+     */
     private static final long NARROW_VALID_NS = 60_000_000_000L;
 
-    /** After a failure or a late answer the node is asked last for this long. */
+    /** After a failure or a late reply, the node is tried last for this long. */
     private static final long SUSPECT_NS = 3_000_000_000L;
 
-    /** Links that have operations of this thread, which is about to add more. */
+    /**
+     * The links on which this thread has queued operations that are held back, because it is about
+     * to add more.
+     */
     private static final ScopedValue<Set<NodeLink>> HELD_BACK = ScopedValue.newInstance();
 
     private final NodeId node;
     private final String name;
     private final RpcClient client;
 
-    /** Connections of their own, so that no WRITE waits behind the bytes of later runs. */
+    /**
+     * Separate connections for relayed data, so that no WRITE waits behind the data of later runs.
+     */
     private final RpcClient pushes;
 
     private final Deliveries deliveries;
@@ -115,24 +131,27 @@ final class NodeLink {
     @GuardedBy("this")
     private int smallFrames;
 
-    /** Time of the last failure or late answer, or 0. */
+    /** Time of the last failure or late reply, or 0. */
     private volatile long troubleNs;
 
-    /** Since when frames are in flight and none has ended, or 0. */
+    /** The time since which frames have been in flight without any completing, or 0. */
     private volatile long waitingNs;
 
     /**
-     * Whether the last calls got no answer. Operations with bytes do not wait for the node then:
-     * other nodes may need the memory. Writes that the node misses are repaired when the node is
-     * back.
+     * Whether the last calls got no reply. Operations with data are then not kept in the queue,
+     * because other nodes may need the memory. The writes that the node misses are repaired when it
+     * is back.
      */
     @GuardedBy("this")
     private boolean silent;
 
-    /** Until when the node counts as overloaded: it is much slower than a majority, or full. */
+    /**
+     * The time until which the node is considered overloaded, because it is much slower than a
+     * majority or is full.
+     */
     private volatile long overloadedUntilNs = System.nanoTime();
 
-    /** Whether the last long frame was quick. */
+    /** Whether the last large frame completed quickly. */
     private volatile boolean proven;
 
     private record Queued(
@@ -143,8 +162,10 @@ final class NodeLink {
             long sinceNs) {}
 
     /**
-     * @param window null for a frame without bytes
-     * @param inFlight frames with bytes in flight when it was sent, itself included
+     * A frame in flight.
+     *
+     * @param window null for a frame without data
+     * @param inFlight data frames in flight when it was sent, including itself
      */
     private record Frame(
             List<Queued> operations, @Nullable FrameWindow window, int inFlight, long sentNs) {
@@ -175,7 +196,9 @@ final class NodeLink {
     }
 
     /**
-     * @param dial makes a client that connects with its first call
+     * Creates a link that is not connected yet.
+     *
+     * @param dial creates a client that connects at its first call
      */
     NodeLink(
             NodeId node,
@@ -196,12 +219,12 @@ final class NodeLink {
         return client.address();
     }
 
-    /** {@link RpcClient#quicFailure}. */
+    /** Returns the result of {@link RpcClient#quicFailure}. */
     @Nullable String quicFailure() {
         return client.quicFailure();
     }
 
-    /** For frames that need neither a window nor company. */
+    /** Returns the underlying client, for frames that need neither flow control nor batching. */
     RpcClient client() {
         return client;
     }
@@ -215,7 +238,7 @@ final class NodeLink {
         return largeFrames > 0;
     }
 
-    /** Sends an empty frame. The result says whether the node answers. */
+    /** Sends an empty frame. The result says whether the node responds. */
     CompletableFuture<Boolean> probe() {
         return client.call(
                         Rpcs.SECTORS, SectorBatchRequest.getDefaultInstance(), List.of(), attemptMs)
@@ -230,7 +253,7 @@ final class NodeLink {
                         });
     }
 
-    /** Whether the last call got no answer. */
+    /** Returns whether the last call got no reply. */
     synchronized boolean isSilent() {
         return silent;
     }
@@ -240,9 +263,9 @@ final class NodeLink {
     }
 
     /**
-     * Whether the line to this node is neither narrow nor cut.
+     * Returns whether the link to this node is neither slow nor broken.
      *
-     * @param ifUntried the answer for a line that has lately shown neither
+     * @param ifUntried the result for a link that has recently shown no sign of being either
      */
     boolean isQuick(boolean ifUntried) {
         return (proven || (ifUntried && client.progress().idleNs() > NARROW_VALID_NS))
@@ -265,7 +288,10 @@ final class NodeLink {
         return rate.recent();
     }
 
-    /** Looks whether writes wait for a node that is below {@link ServiceRate#slowBelow}. */
+    /**
+     * Marks the node as overloaded if writes are waiting for it and its rate is below {@link
+     * ServiceRate#slowBelow}.
+     */
     synchronized void checkOverload(double slowBelow) {
         if (large.peekFirst() instanceof Queued oldest
                 && oldest.sink.isSatisfied()
@@ -275,13 +301,17 @@ final class NodeLink {
         }
     }
 
-    /** The node has failed, was late, or is silent at the metadata server. */
+    /**
+     * Records that the node has failed, was slow, or is considered unreachable by the metadata
+     * server.
+     */
     void onTrouble() {
         troubleNs = System.nanoTime() | 1;
     }
 
     /**
-     * Whether other nodes should be preferred: this one is late now, or was late or failed lately.
+     * Returns whether other nodes should be preferred, because this one is slow now or has recently
+     * been slow or failed.
      */
     boolean isSuspect() {
         long trouble = troubleNs;
@@ -292,10 +322,10 @@ final class NodeLink {
     }
 
     /**
-     * Sends the requests when there is room, in this order and usually in one frame. Takes over one
-     * count of their bytes ({@link #retain}).
+     * Sends the requests when the window allows, in this order and usually in one frame. Takes over
+     * one reference count on their data ({@link #retain}).
      *
-     * @param capabilities the newest ones, when the requests are sent
+     * @param capabilities supplies the newest capabilities at the time when the requests are sent
      */
     void send(
             Function<NodeId, SignedCapability> capabilities,
@@ -355,7 +385,10 @@ final class NodeLink {
         }
     }
 
-    /** Moves the operations that a majority has answered without this node. Returns their bytes. */
+    /**
+     * Moves the operations that a majority has completed without this node, and returns their size
+     * in bytes.
+     */
     private static int takeSatisfied(ArrayDeque<Queued> from, List<Queued> into) {
         int bytes = 0;
         for (var each = from.iterator(); each.hasNext(); ) {
@@ -412,12 +445,12 @@ final class NodeLink {
                 : writes;
     }
 
-    /** Frames of about 1 MiB that keep this node busy with reads. */
+    /** Returns how many frames of about 1 MiB keep this node busy with reads. */
     synchronized int readWindow() {
         return reads.frames();
     }
 
-    /** The same for writes. */
+    /** Returns how many frames of about 1 MiB keep this node busy with writes. */
     synchronized int writeWindow() {
         return writes.frames();
     }
@@ -495,7 +528,7 @@ final class NodeLink {
             silent = thrown != null && isSilence(thrown);
             waitingNs = largeFrames + smallFrames == 0 ? 0 : nowNs;
         }
-        // Send first, so that the node works while this thread reads the answers.
+        // Send first, so that the node works while this thread processes the replies.
         drain();
         if (reply == null) {
             fail(frame, thrown);

@@ -36,19 +36,21 @@ import org.keelfs.wire.proto.MetadataProto.Replica;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
 
 /**
- * One chunk in one epoch: its grant, its capabilities, and its session when the chunk is OPEN. Its
- * monitor guards the session and the rounds. Get it again for every operation.
+ * The mount's handle on one chunk in one epoch. It holds the grant, the capabilities for the
+ * replicas and, once the chunk is OPEN (sealed at a majority), the {@code ChunkSession} that tracks
+ * what each replica has. Its monitor guards that session and the rounds. An epoch can end at any
+ * time, so look the chunk up again for every operation.
  */
 public class OpenChunk {
     /**
-     * After a read without a majority, the next reads wait for a shorter time. The kernel tries the
-     * pages of one call one by one, and each would take the full time.
+     * For this long after a read without a majority, further reads use a shorter timeout. The
+     * kernel retries the pages of one call one by one, and each would otherwise take the full time.
      */
     private static final long MAJORITY_LOST_NS = 2_000_000_000L;
 
     private static final long RENEW_MARGIN_MAX_MS = 10_000;
 
-    /** So many missed runs take as much heap as the rest of a chunk. */
+    /** Number of missed runs that take as much heap as the rest of a chunk. */
     private static final int RUNS_PER_UNIT = 24;
 
     private final Shared shared;
@@ -61,10 +63,10 @@ public class OpenChunk {
     private final byte[] wrappedKey;
     private final Map<NodeId, AtomicInteger> onTheirWay = new ConcurrentHashMap<>();
 
-    /** Nodes that did not answer their last request. */
+    /** Nodes that did not reply to their last request. */
     private final Set<NodeId> silent = ConcurrentHashMap.newKeySet();
 
-    /** The newest one of this epoch, with its capabilities. */
+    /** The newest layout of this epoch, with its capabilities. */
     private volatile Layout layout;
 
     /** Server time from which on a use renews the capabilities. */
@@ -86,7 +88,10 @@ public class OpenChunk {
     @GuardedBy("this")
     private final List<SectorRun> writing = new ArrayList<>();
 
-    /** The sectors in which a writer still sees data of the pack below. Null until it asks. */
+    /**
+     * The sectors that are still supplied by the underlying erasure-coded chunk (pack), because
+     * they have not been overwritten. Null until a writer asks for them.
+     */
     private final AtomicReference<@Nullable CompletableFuture<BitSet>> uncovered =
             new AtomicReference<>();
 
@@ -105,7 +110,9 @@ public class OpenChunk {
             AtomicLong yields) {}
 
     /**
-     * @param yieldsBefore {@link Shared#yields} before the layout was asked for
+     * Creates a chunk that is not OPEN yet.
+     *
+     * @param yieldsBefore the value of {@link Shared#yields} before the layout was requested
      */
     OpenChunk(Shared shared, Layout layout, ChunkGrant grant, long yieldsBefore) {
         this.yieldsBefore = yieldsBefore;
@@ -132,8 +139,8 @@ public class OpenChunk {
     }
 
     /**
-     * Whether no writer goes on in this epoch. A snapshot alone does not promise that: it may be
-     * deleted.
+     * Returns whether no writer will continue in this epoch. A snapshot alone does not guarantee
+     * that, because it may be deleted.
      */
     boolean isCloneable() {
         return layout.getCloneable();
@@ -207,7 +214,7 @@ public class OpenChunk {
         return shared.layouts().serverTimeMs() >= layout.getExpiresMs();
     }
 
-    /** Whether a node has still to answer a request. */
+    /** Returns whether any request is still awaiting a node's reply. */
     boolean awaitsAnswer() {
         return onTheirWay.values().stream().anyMatch(n -> n.get() > 0);
     }
@@ -249,8 +256,9 @@ public class OpenChunk {
     }
 
     /**
-     * Whether another object may write in this epoch now. This one does not know what those writes
-     * have missed, so its reads do not count (R5).
+     * Returns whether this object is closed, so that another one may now write in this epoch. This
+     * object does not know which replicas have missed those writes, so its reads are not valid
+     * (R5).
      */
     boolean isClosed() {
         return closed;
@@ -350,8 +358,8 @@ public class OpenChunk {
     }
 
     /**
-     * Runs of 1 MiB in flight that keep the replicas busy with writes. Each replica gets all of
-     * them.
+     * Returns how many 1 MiB runs in flight keep the replicas busy with writes. Each replica
+     * receives all of them.
      */
     public int writeWindow() {
         return Math.max(
@@ -360,8 +368,8 @@ public class OpenChunk {
     }
 
     /**
-     * The same for reads, which the replicas share. A read waits for no sync, so half of each
-     * window is enough.
+     * Returns how many 1 MiB runs in flight keep the replicas busy with reads, which they share. A
+     * read waits for no sync, so half of each window is enough.
      */
     public int readWindow() {
         return links().mapToInt(NodeLink::readWindow).sum() / 2;
@@ -386,7 +394,10 @@ public class OpenChunk {
         return layout.getPack();
     }
 
-    /** Returns a later answer for this position, unless the chunk was packed in between. */
+    /**
+     * Returns a later lookup result for this position, and throws if the chunk was packed in
+     * between.
+     */
     LookupResult requireSamePack(LookupResult later) {
         if (later.pack() != pack()
                 || (later.pack() != 0
@@ -397,8 +408,9 @@ public class OpenChunk {
     }
 
     /**
-     * Finds the uncovered sectors of the pack, once. Nodes count a write there as a new sector, and
-     * st_blocks must not. Await it before the first write.
+     * Finds the sectors of the pack that have not been overwritten, once per chunk. This is needed
+     * because the nodes count a write to such a sector as a new sector, and st_blocks must not.
+     * Await the result before the first write.
      */
     public CompletableFuture<BitSet> findUncovered(Supplier<CompletableFuture<BitSet>> search) {
         var mine = new CompletableFuture<BitSet>();
@@ -430,12 +442,12 @@ public class OpenChunk {
         }
     }
 
-    /** Additional data of the encryption. */
+    /** Returns the key id, which the encryption uses as additional authenticated data. */
     public final long keyId() {
         return keyId;
     }
 
-    /** The data key, encrypted by {@code MasterKey.wrap}. Not to be changed. */
+    /** Returns the data key, encrypted by {@code MasterKey.wrap}. The caller must not modify it. */
     public final byte[] wrappedKey() {
         return wrappedKey;
     }
@@ -457,14 +469,14 @@ public class OpenChunk {
         return shared.ticker();
     }
 
-    /** Nodes that have still to answer a request, or did not answer the last one. */
+    /** Returns the nodes that have yet to reply to a request, or did not reply to the last one. */
     Set<NodeId> awaited() {
         return onTheirWay.keySet().stream()
                 .filter(node -> isAwaited(node) || silent.contains(node))
                 .collect(Collectors.toSet());
     }
 
-    /** The replicas that have not answered their last request. */
+    /** Returns the replicas that did not reply to their last request. */
     Stream<NodeId> unanswering() {
         return awaited().stream().filter(node -> silent.contains(node) || nodes().isSilent(node));
     }
@@ -474,7 +486,7 @@ public class OpenChunk {
         onTheirWay.computeIfAbsent(to, _ -> new AtomicInteger()).incrementAndGet();
     }
 
-    /** The request is answered, or will never be. */
+    /** Records that a request has received its reply or never will. */
     void onSettled(NodeId from, boolean answered) {
         if (answered) {
             silent.remove(from);
@@ -484,7 +496,7 @@ public class OpenChunk {
         onTheirWay.computeIfAbsent(from, _ -> new AtomicInteger()).decrementAndGet();
     }
 
-    /** Whether this node still has to answer a request. It may only be a little late. */
+    /** Returns whether this node has yet to reply to a request. It may be only slightly late. */
     boolean isAwaited(NodeId node) {
         AtomicInteger count = onTheirWay.get(node);
         return count != null && count.get() > 0;
@@ -499,8 +511,9 @@ public class OpenChunk {
     }
 
     /**
-     * A node refused the capability, or a round waits for longer than it should. The server may
-     * have given the chunk to other nodes. Only the server can tell that.
+     * Asks the metadata server for a fresh layout, after a node has refused the capability or a
+     * round has waited too long. Only the server knows whether it has moved the chunk to other
+     * nodes.
      */
     void askServer() {
         shared.renewal().accept(this);

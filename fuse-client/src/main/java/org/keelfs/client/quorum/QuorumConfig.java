@@ -1,14 +1,14 @@
 package org.keelfs.client.quorum;
 
 /**
- * Times and limits of quorum operations.
+ * Timeouts and limits of quorum operations.
  *
- * @param chunkSectors of the volume
- * @param attemptMs silence of a replica after which it is asked again
- * @param hedgeMs silence of a replica that reads after which another one is asked too
- * @param operationTimeoutMs after which an operation without a majority ends
- * @param epochSectorsMax sectors to encrypt in one epoch of a chunk, so with one key; then the
- *     chunk gets a fresh epoch
+ * @param chunkSectors the number of sectors in a chunk of the volume
+ * @param attemptMs time without a reply after which a replica is asked again
+ * @param hedgeMs time without a reply to a read after which another replica is asked too
+ * @param operationTimeoutMs time after which an operation without a majority fails
+ * @param epochSectorsMax number of sectors that may be encrypted in one epoch of a chunk, and thus
+ *     with one key, before the chunk gets a fresh epoch
  */
 public record QuorumConfig(
         int chunkSectors,
@@ -20,7 +20,7 @@ public record QuorumConfig(
     /** Limit for random nonces of 96 bits with one key. */
     public static final long EPOCH_SECTORS_MAX = 1L << 31;
 
-    /** Uses this limit, and no relay. */
+    /** Creates a configuration with {@link #EPOCH_SECTORS_MAX} and without relays. */
     public QuorumConfig(int chunkSectors, long attemptMs, long hedgeMs, long operationTimeoutMs) {
         this(
                 chunkSectors,
@@ -32,8 +32,8 @@ public record QuorumConfig(
     }
 
     /**
-     * A node that takes longer for an answer is asked last. The default is 100 ms: more than a busy
-     * disk needs, and short enough that a failing one delays only few reads.
+     * Returns the reply time above which a node is tried last. The default is 100 ms, which is more
+     * than a busy disk needs, and short enough that a failing disk delays only a few reads.
      */
     long lateMs() {
         return hedgeMs / 10;

@@ -27,14 +27,14 @@ import org.keelfs.wire.SectorAnswer;
  */
 final class ReadSources {
     /**
-     * A busy node is so many times slower than farther ones. Less is not worth the traffic between
-     * racks.
+     * A node is busy if it is this many times slower than farther ones. A smaller difference is not
+     * worth the traffic between racks.
      */
     private static final int BUSY_FACTOR = 3;
 
     /**
-     * Unanswered reads count in whole MiB. So small neighbouring reads go to one node, in one
-     * frame.
+     * Outstanding reads are counted in whole MiB, so that small neighbouring reads go to one node,
+     * in one frame.
      */
     private static final int MIB_SECTORS = 256;
 
@@ -48,8 +48,8 @@ final class ReadSources {
     private final Function<NodeId, Distance> distances;
 
     /**
-     * A node with a better pace is never compared: by default 25 ms for a MiB, or 5 ms for a small
-     * read.
+     * A node whose pace (see {@link ReadTimer}) is better than this is never compared. The default
+     * is 25 ms for a MiB, or 5 ms for a small read.
      */
     private final long slowNs;
 
@@ -57,8 +57,8 @@ final class ReadSources {
     private final Map<NodeId, NodeReads> nodes = new HashMap<>();
 
     /**
-     * One timer for all nodes at a distance. So the reads for a comparison do not grow with the
-     * cluster.
+     * One timer for all nodes at a distance, so that the number of reads needed for a comparison
+     * does not grow with the cluster.
      */
     @GuardedBy("this")
     private final Map<Distance, ReadTimer> groups = new EnumMap<>(Distance.class);
@@ -68,14 +68,16 @@ final class ReadSources {
     private static final class NodeReads {
         final ReadTimer timer = new ReadTimer();
 
-        /** Changes only while no read is unanswered. */
+        /** Changes only while no read is outstanding. */
         Distance group = Distance.OTHER;
 
         int unansweredSectors;
     }
 
     /**
-     * @param failing suspect, and the lateness has no excuse
+     * A replica with the criteria by which it is ranked.
+     *
+     * @param failing whether the node is suspect, and a slow link does not explain its lateness
      */
     private record RankedSource(
             NodeId node,
@@ -144,7 +146,7 @@ final class ReadSources {
                 source.unansweredMib);
     }
 
-    /** Each request must be followed by one {@link #onSettled}. */
+    /** Records a request. Each call must be followed by one {@link #onSettled}. */
     void onSent(NodeId node, RegisterRequest request, long nowNs) {
         if (request instanceof RegisterRequest.Read read) {
             synchronized (this) {
@@ -160,7 +162,9 @@ final class ReadSources {
     }
 
     /**
-     * @param answer null: the request has failed
+     * Records the outcome of a request.
+     *
+     * @param answer the node's reply, or null if the request has failed
      */
     void onSettled(
             NodeId node, RegisterRequest request, @Nullable SectorAnswer answer, long nowNs) {
@@ -175,7 +179,7 @@ final class ReadSources {
         }
     }
 
-    /** Counts the bytes of an answer. Returns whether it has values. */
+    /** Counts the bytes of a reply, and returns whether it contains values. */
     boolean count(NodeId node, @Nullable SectorAnswer answer) {
         if (!(answer instanceof SectorAnswer.Replied(RegisterReply.Values(var values)))) {
             return false;

@@ -7,12 +7,12 @@ import org.keelfs.model.NodeId;
 import org.keelfs.register.RegisterRequest;
 
 /**
- * Measures the pace of reads at one node, or at a group of nodes. A state machine; {@link
- * ReadSources} guards it.
+ * Measures the pace of reads at one node, or at a group of nodes, so that {@link ReadSources} can
+ * avoid a busy node. A state machine that is guarded by {@link ReadSources}.
  *
- * <p>The pace is the latency of a read, divided by the load that was unanswered when it was sent
- * (Little's law). So a deep read-ahead makes no node seem slow. One read is timed at a time. So one
- * stall spoils only one sample.
+ * <p>The pace is the latency of a read divided by the load that was outstanding when it was sent
+ * (Little's law), so that a deep read-ahead does not make a node seem slow. Only one read is timed
+ * at a time, so that one stall spoils only one sample.
  */
 final class ReadTimer {
     /** A read has a load of 1, and 1 more for each 256 KiB. */
@@ -21,12 +21,12 @@ final class ReadTimer {
     /** The load of a read of 1 MiB. */
     static final int MIB_LOAD = 5;
 
-    /** So many slow samples in a row are no chance. */
+    /** This many slow samples in a row are not a coincidence. */
     private static final int SAMPLES = 3;
 
     /**
-     * Samples are valid for the time of so many MiB. So the reads that renew them are few on any
-     * line.
+     * Samples are valid for the time that it takes to read this many MiB, so that few reads are
+     * needed to renew them on a link of any speed.
      */
     private static final int VALID_MIB = 32;
 
@@ -58,7 +58,7 @@ final class ReadTimer {
         }
     }
 
-    /** A read has ended. A failure ends the validity of all samples. */
+    /** Records that a read has finished. A failure invalidates all samples. */
     void onSettled(NodeId node, RegisterRequest.Read read, boolean answered, long nowNs) {
         load -= loadOf(read);
         if (timed != null && timed.node.equals(node) && timed.read.equals(read)) {
@@ -85,7 +85,7 @@ final class ReadTimer {
         return timed != null || (!samples.isEmpty() && nowNs - sampledNs < validNs);
     }
 
-    /** The best of the last paces. 0 if the samples are too few or too old. */
+    /** Returns the best recent pace, or 0 if the samples are too few or too old. */
     long provenNs(long nowNs) {
         return samples.size() == SAMPLES && isKnown(nowNs) ? leastNs : 0;
     }
@@ -95,7 +95,7 @@ final class ReadTimer {
         return timed == null ? 0 : timed.paceNs(nowNs);
     }
 
-    /** The pace to expect of the next read. 0 if a read should be sent to find out. */
+    /** Returns the pace to expect of the next read, or 0 if a read should be sent to find out. */
     long expectedNs(long nowNs) {
         if (timed == null && provenNs(nowNs) == 0) {
             return 0;

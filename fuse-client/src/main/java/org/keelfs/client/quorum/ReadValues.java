@@ -12,7 +12,7 @@ import org.keelfs.register.ValueRun;
  * @param rounds hold the bytes
  */
 public record ReadValues(NodeId source, List<ValueRun> values, List<RoundDriver<?>> rounds) {
-    /** Call it once. */
+    /** Releases the buffers that hold the bytes. Call it exactly once. */
     public void release() {
         rounds.forEach(RoundDriver::release);
     }

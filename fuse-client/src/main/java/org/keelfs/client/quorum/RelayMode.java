@@ -4,7 +4,7 @@ package org.keelfs.client.quorum;
  * The setting {@code relay}: when a client sends a large write to one replica, which passes it on.
  */
 public enum RelayMode {
-    /** While the client's line is slow ({@link RelayPolicy}). */
+    /** While the client's network link is slow ({@link RelayPolicy}). */
     AUTO,
     /** Always. */
     ON,

@@ -3,45 +3,55 @@ package org.keelfs.client.quorum;
 import org.keelfs.wire.MessageLimits;
 
 /**
- * Decides whether a run is relayed, and how long a relay may take. A state machine; {@link
- * WriteRelay} guards it.
+ * Decides whether a run is relayed, and how long a relay may take. A relayed run is sent to one
+ * replica, which forwards it to the others. That saves bandwidth on a slow client link, but costs
+ * an extra hop. A state machine that is guarded by {@link WriteRelay}.
  */
 final class RelayPolicy {
     /**
-     * 1.6 Gbit/s. From here on, the tags and the second hop take about as long as the copies that
-     * they save.
+     * 1.6 Gbit/s. Above this rate, the tags and the second hop take about as long as the copies
+     * that they save.
      */
     static final double FAST_BYTES_PER_SECOND = 200e6;
 
-    /** A run on an idle line gains nothing from a relay unless its copies take this long. */
+    /** A run on an idle link gains nothing from a relay unless its copies take this long. */
     private static final double LONE_SECONDS_MIN = 0.1;
 
-    /** Of so many runs, {@link #TRIAL_RUNS} go direct. */
+    /** Number of runs in a cycle, of which {@link #TRIAL_RUNS} are sent directly as a trial. */
     static final int CYCLE_RUNS = 1_024;
 
     static final int TRIAL_RUNS = 16;
 
     /**
-     * The place of the trial in its cycle. A new process is slow at first, and is corrected soon.
+     * The position of the trial in its cycle. It is early because a new process is slow at first,
+     * and its estimate should be corrected soon.
      */
     private static final int TRIAL_AT = 64;
 
-    /** A push gets this time beside the time of its bytes. */
+    /** Time allowed for a push in addition to the transfer time of its data. */
     static final long PUSH_MS = MessageLimits.FORWARD_MS + 1_000;
 
-    /** The line may be this many times slower than it was, before a relay is blamed. */
+    /** The link may become this many times slower than it was before the relay is blamed. */
     private static final int SLOWDOWN_MAX = 4;
 
     /** 2 Mbit/s, for the pushes before the first sample. */
     private static final double FIRST_BYTES_PER_SECOND = 250e3;
 
-    /** Bytes of pushes in flight: 1 Gbit/s for 80 ms. A node parks up to 16 MiB for one client. */
+    /**
+     * Maximum bytes of pushes in flight, which is 1 Gbit/s for 80 ms. A node buffers up to 16 MiB
+     * for one client.
+     */
     private static final int WINDOW_BYTES_MAX = 10 << 20;
 
-    /** The window after the answer of a crowded node, as in {@link FrameWindow}. */
+    /**
+     * The window after a node has replied that it is short of memory, as in {@link FrameWindow}.
+     */
     private static final int WINDOW_BYTES_CROWDED = 4 << 20;
 
-    /** Each other answer widens that window, so it is whole again after some 30 runs. */
+    /**
+     * Every other kind of reply widens the window by this much, so that it is back to full size
+     * after about 30 runs.
+     */
     private static final int WINDOW_BYTES_STEP = 64 << 10;
 
     private final RelayMode mode;
@@ -55,10 +65,10 @@ final class RelayPolicy {
     }
 
     /**
-     * Decides about the next run.
+     * Decides whether to relay the next run.
      *
-     * @param savedBytes that a relay would keep off the line
-     * @param behindOthers whether other runs are on their way
+     * @param savedBytes the bytes that a relay would keep off the link
+     * @param behindOthers whether other runs are in flight
      */
     boolean relays(long savedBytes, boolean behindOthers, long nowNs) {
         if (mode != RelayMode.AUTO) {
@@ -89,14 +99,14 @@ final class RelayPolicy {
     }
 
     /**
-     * A further push begins below this many bytes in flight. The line takes them in a second, so a
-     * deadline stays short.
+     * Returns the number of bytes in flight below which another push may begin. The link carries
+     * them in one second, so that deadlines stay short.
      */
     int windowBytes() {
         return (int) Math.clamp(assumedRate(), 1, windowBytesMax);
     }
 
-    /** A replica has answered a relayed write. */
+    /** Adjusts the window when a replica has replied to a relayed write. */
     void onAnswer(boolean crowded) {
         windowBytesMax =
                 crowded

@@ -15,10 +15,10 @@ import org.keelfs.wire.proto.NodeProto.SignedCapability;
 import org.keelfs.wire.proto.RelayProto.PushRequest;
 
 /**
- * A write on its way to the replicas that share a relay. Holds one count of its bytes for each of
- * them.
+ * A write in flight to the replicas that share a relay, which is the replica that forwards the data
+ * to the others. Holds one reference count on the data for each replica.
  *
- * @param tags of the bytes, one for each replica; all have the same id
+ * @param tags the tags of the data, one for each replica; all have the same id
  */
 record RelayedRun(
         Function<NodeId, SignedCapability> capabilities,

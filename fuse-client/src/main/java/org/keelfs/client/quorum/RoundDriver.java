@@ -25,16 +25,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs one {@link Round}: sends its requests to nodes, and passes answers, failures and time to it.
- * The round is guarded by its chunk's lock. Its requests and its result leave after the lock is
- * released.
+ * Connects one {@link Round}, a state machine without I/O, to the network and the clock. It sends
+ * the round's requests to the nodes, and passes replies, failures and time to the round. The round
+ * is guarded by its chunk's lock. Requests are sent and the result is delivered only after that
+ * lock is released.
  *
  * @param <O> the round's outcome
  */
 final class RoundDriver<O> implements AnswerSink {
     private static final Logger LOG = LoggerFactory.getLogger(RoundDriver.class);
 
-    /** After this time a round tries links of which nothing is known. They may be as narrow. */
+    /**
+     * After this time a round also tries links of which nothing is known, although they may be just
+     * as slow.
+     */
     private static final long UNTRIED_NS = 6_000_000_000L;
 
     private final OpenChunk chunk;
@@ -46,7 +50,7 @@ final class RoundDriver<O> implements AnswerSink {
     private volatile boolean finished;
     private final long sinceNs = System.nanoTime();
 
-    /** Of a seal that has asked for timestamps. Its requests wait for the permit. */
+    /** The permit of a seal that has asked for timestamps. The seal's requests wait for it. */
     private volatile @Nullable CompletableFuture<Void> permit;
 
     private record HeldFrame(RegisterRequest request, PayloadBuffer bytes) {}
@@ -74,8 +78,8 @@ final class RoundDriver<O> implements AnswerSink {
                 var _ = done.whenComplete((_, _) -> chunk.nodes().sealPermits().release(acquired));
             }
 
-            // Still under the lock. After it an answer may end the round, which gives its bytes
-            // back.
+            // Retain under the lock, because afterwards a reply may finish the round, which
+            // releases its data.
             NodeLink.retain(request);
             outgoing.computeIfAbsent(to, _ -> new ArrayList<>(2)).add(request);
         }
@@ -106,8 +110,8 @@ final class RoundDriver<O> implements AnswerSink {
     }
 
     /**
-     * The future completes on the thread of the last answer. The bytes of the values live until
-     * {@link #release}.
+     * Starts the round. The future completes on the thread of the last reply. The bytes of the
+     * values remain valid until {@link #release}.
      */
     CompletableFuture<O> start() {
         chunk.ticker().add(this);
@@ -133,7 +137,8 @@ final class RoundDriver<O> implements AnswerSink {
     @Override
     public void onAnswer(
             NodeId from, RegisterRequest request, SectorAnswer answer, PayloadBuffer frame) {
-        // An expired capability is no refusal: the next one comes when a metadata server answers.
+        // An expired capability is not a refusal, because a new one arrives when a metadata server
+        // responds.
         chunk.onSettled(
                 from, !(answer instanceof SectorAnswer.CapabilityRefused && chunk.isExpired()));
         chunk.nodes().sources().onSettled(from, request, answer, System.nanoTime());
@@ -166,8 +171,9 @@ final class RoundDriver<O> implements AnswerSink {
     }
 
     /**
-     * The server repairs a shared device with a fresh epoch. If the STALEs that follow counted as
-     * missed writes, each repair would cause the next one.
+     * Returns whether this is a STALE reply on a shared device, which is not counted as a missed
+     * write. The server repairs a shared device with a fresh epoch, so counting the STALE replies
+     * that follow would make each repair cause the next one.
      */
     private boolean isSettledBySeal(SectorAnswer answer) {
         return chunk.grant().mode() == ChunkGrant.Mode.SHARED
@@ -192,9 +198,10 @@ final class RoundDriver<O> implements AnswerSink {
     }
 
     /**
-     * Nodes for which this round of the file waits longer than {@code ns}.
+     * Returns the nodes for which this round is waiting, if it belongs to the file and has run for
+     * longer than {@code ns}.
      *
-     * @param inode null: of any file
+     * @param inode the file, or null for any file
      */
     Set<NodeId> awaited(@Nullable InodeId inode, long ns) {
         boolean waits =
@@ -211,7 +218,10 @@ final class RoundDriver<O> implements AnswerSink {
         }
     }
 
-    /** One bad link holds up no round that a majority with quick links can finish. */
+    /**
+     * Returns whether the round should wait for a slow transfer of this node. One bad link must not
+     * hold up a round that a majority with fast links can finish.
+     */
     private boolean awaitsTransfer(NodeId node) {
         NodeConnections nodes = chunk.nodes();
         boolean overdue = System.nanoTime() - sinceNs > UNTRIED_NS;

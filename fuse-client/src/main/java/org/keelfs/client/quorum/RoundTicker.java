@@ -12,7 +12,7 @@ import org.keelfs.model.NodeId;
 
 /** Calls rounds at their deadlines. Thread-safe. */
 final class RoundTicker implements AutoCloseable {
-    /** Coarse on purpose: attempts and hedges take tenths of seconds. */
+    /** Deliberately coarse, because attempts and hedges take tenths of a second. */
     private static final long TICK_MS = 20;
 
     private final Set<RoundDriver<?>> drivers = ConcurrentHashMap.newKeySet();
@@ -31,7 +31,7 @@ final class RoundTicker implements AutoCloseable {
         drivers.remove(driver);
     }
 
-    /** {@link RoundDriver#awaited}, of all running rounds. */
+    /** Returns the union of {@link RoundDriver#awaited} over all running rounds. */
     Set<NodeId> awaited(@Nullable InodeId inode, long ns) {
         var nodes = new TreeSet<NodeId>();
         drivers.forEach(driver -> nodes.addAll(driver.awaited(inode, ns)));

@@ -3,9 +3,9 @@ package org.keelfs.client.quorum;
 import java.util.stream.DoubleStream;
 
 /**
- * The bytes per second that a node answers while it has work: a moving average over its busy time.
- * A long queue alone does not show a slow node, because the slowest of equal nodes has one too. Not
- * thread-safe.
+ * Measures the throughput of a node while it has work, as a moving average over its busy time, in
+ * order to detect slow nodes. A long queue alone does not reveal a slow node, because the slowest
+ * of several equal nodes has one too. Not thread-safe.
  */
 final class ServiceRate {
     /** The time constant of the average. */
@@ -14,9 +14,7 @@ final class ServiceRate {
     /** A node below this share of the majority's rate is slow. */
     private static final double SLOW_SHARE = 0.5;
 
-    /**
-     * A rate is a yardstick for this long after a long frame. Short frames measure only latency.
-     */
+    /** A rate is valid for this long after a large frame. Small frames measure only latency. */
     private static final long VALID_NS = 5_000_000_000L;
 
     private double bytes;
@@ -52,10 +50,10 @@ final class ServiceRate {
     }
 
     /**
-     * The rate below which a node is slow. A majority without that node has at least two others, so
-     * the second highest rate counts.
+     * Returns the rate below which a node is slow. It is based on the second highest rate, because
+     * a majority without that node has at least two others.
      *
-     * @param rates {@link #recent} of each node
+     * @param rates the {@link #recent} rate of each node
      * @return infinity if fewer than two rates are known
      */
     static double slowBelow(DoubleStream rates) {

@@ -27,14 +27,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The open chunks of one shared block device (R8). Joins their SHARED epochs, and seals the fresh
- * ones. Needs no lease: only a later epoch ends the use of a chunk. Thread-safe. Calls wait for the
- * metadata server and the nodes without a limit, until an interrupt.
+ * The open chunks of one shared block device, which several hosts write at the same time (R8). It
+ * joins their SHARED epochs and seals fresh ones. It needs no lease, because only a later epoch
+ * ends the use of a chunk. Thread-safe. Calls wait for the metadata server and the nodes without a
+ * time limit, until interrupted.
  */
 final class SharedChunks {
     private static final Logger LOG = LoggerFactory.getLogger(SharedChunks.class);
 
-    /** Pauses while another host seals, or the server cannot answer. */
+    /** First delay between retries while another host seals or the server cannot respond. */
     private static final long PAUSE_FIRST_MS = 5;
 
     private static final long PAUSE_MAX_MS = 500;
@@ -48,7 +49,10 @@ final class SharedChunks {
     private final Supplier<byte[]> newKey;
     private final Executor workers;
 
-    /** Guarded by itself. A chunk that drops out is joined again, as a host keeps no state. */
+    /**
+     * Guarded by its own monitor. An evicted chunk is simply joined again, because a host keeps no
+     * state for it.
+     */
     private final Map<Long, SharedPosition> positions = BoundedMap.lru(ChunkIo.OPEN_MAX);
 
     private static final class SharedPosition {
@@ -96,10 +100,11 @@ final class SharedChunks {
     }
 
     /**
-     * The chunk, OPEN. An absent or frozen chunk is good for the caller's one read.
+     * Opens a chunk. The result for an absent or frozen chunk is valid only for the caller's one
+     * read.
      *
      * @param writes whether to create an absent chunk, and to copy a frozen one
-     * @return without a chunk: it is absent or packed
+     * @return a result that has no chunk if the chunk is absent or packed
      * @throws FsException EINTR, or the server's refusal
      */
     LookupResult open(long index, boolean writes) {
@@ -134,7 +139,10 @@ final class SharedChunks {
         }
     }
 
-    /** Asks for a fresh epoch. Operations go on in the present one until they meet it. */
+    /**
+     * Asks for a fresh epoch. Operations continue in the current epoch until they encounter the new
+     * one.
+     */
     void endEpoch(OpenChunk chunk) {
         SharedPosition position = position(chunk.index());
         if (chunk.isFrozen() || chunk.equals(position.chunk)) {
@@ -143,7 +151,10 @@ final class SharedChunks {
         refresh(position);
     }
 
-    /** Gets new capabilities or a later epoch, in the background: the server may be away. */
+    /**
+     * Fetches new capabilities or a later epoch. This runs in the background, because the server
+     * may be unreachable.
+     */
     private void refresh(SharedPosition position) {
         long nowNs = System.nanoTime();
         if (position.chunk == null || nowNs - position.refreshedNs < REFRESH_NS) {
@@ -165,7 +176,10 @@ final class SharedChunks {
                 });
     }
 
-    /** One attempt, under the position's lock. Null: try again. */
+    /**
+     * Makes one attempt to open the chunk, under the position's lock. Returns null if the caller
+     * should try again.
+     */
     private @Nullable LookupResult ask(SharedPosition position, boolean writes)
             throws InterruptedException {
         OpenChunk known = position.chunk;
@@ -254,7 +268,7 @@ final class SharedChunks {
 
     /** The size of the device at the server, bytes. 0 if the device is not shared any more. */
     CompletableFuture<Long> size() {
-        // No file has this chunk, so the question changes nothing.
+        // No file has this chunk, so the request changes nothing.
         return parts.layouts()
                 .layouts(List.of(want(Long.MAX_VALUE).build()))
                 .thenApply(layouts -> layouts.getFirst().getFileSize());

@@ -24,18 +24,21 @@ import org.keelfs.register.ValueRun;
 import org.keelfs.register.WriteOutcome;
 
 /**
- * Reads and writes encrypted runs of a shared block device, by the rounds of R8. Thread-safe. Calls
- * wait until a majority answers, however long that takes, so they belong on virtual threads. They
- * throw {@link FsException}; an interrupt ends them with EINTR.
+ * Reads and writes encrypted sector runs of a block device that several hosts use at the same time.
+ * Each request runs as a quorum round (rule R8), which is retried until a majority of the replicas
+ * replies, however long that takes. Callers should therefore be virtual threads. Calls throw {@link
+ * FsException}, with EINTR if the thread is interrupted. Thread-safe.
  */
 public final class SharedIo {
     /**
-     * No host can count the sectors under an epoch's key. So each sector ends the epoch by chance,
-     * this many times earlier than the limit. The limit is then reached once in e^32 epochs.
+     * Safety factor for the limit on sectors encrypted under one epoch's key. No single host can
+     * count these sectors, so each written sector ends the epoch with a small probability, on
+     * average this many times earlier than the limit. The limit is then reached once in e^32
+     * epochs.
      */
     private static final int EPOCH_MARGIN = 32;
 
-    /** Pause after an attempt that has failed at once. */
+    /** Pause before a retry, for attempts that fail immediately. */
     private static final long AGAIN_MS = 2;
 
     private final ChunkOpener opener;
@@ -44,10 +47,10 @@ public final class SharedIo {
 
     /** The receiver of a read. Its methods may run on an event loop. */
     public interface RunTarget {
-        /** Whether the tags of a value are right. */
+        /** Returns whether the authentication tags of a value are valid. */
         boolean isAuthentic(OpenChunk chunk, ValueRun value);
 
-        /** Takes the answer. Sectors that no value names are zeros. */
+        /** Receives part of the result. Sectors that no value covers are zeros. */
         void accept(OpenChunk chunk, ValueRun value);
     }
 
@@ -57,16 +60,19 @@ public final class SharedIo {
         this.config = opener.shared().config();
     }
 
-    /** The size of the device at the server, bytes. 0 if the device is not shared any more. */
+    /**
+     * Returns the size of the device in bytes according to the metadata server, or 0 if the device
+     * is no longer shared.
+     */
     public CompletableFuture<Long> size() {
         return chunks.size();
     }
 
     /**
-     * Opens a chunk ahead of its use, so that it needs the metadata server no more. A frozen chunk
-     * is not copied for this.
+     * Opens a chunk in advance, so that later I/O on it does not need the metadata server. This
+     * does not copy a frozen chunk.
      *
-     * @param creates whether an absent chunk is created
+     * @param creates whether to create the chunk if it is absent
      */
     public void prepare(long index, boolean creates) {
         if (chunks.open(index, false).equals(LookupResult.ABSENT) && creates) {
@@ -75,9 +81,10 @@ public final class SharedIo {
     }
 
     /**
-     * Reads a run of a chunk. EIO if all replicas that have a sector are damaged.
+     * Reads a run of a chunk. Fails with EIO if all replicas that have a sector are damaged.
      *
-     * @return the pack that has the sectors which no value has named, or 0
+     * @return the id of the erasure-coded chunk (pack) that holds the sectors not passed to the
+     *     target, or 0 if there is none
      */
     public long read(long index, SectorRun run, RunTarget target) {
         while (true) {
@@ -148,9 +155,11 @@ public final class SharedIo {
     }
 
     /**
-     * Stores a run at a majority, durably. ENOSPC if no majority has room.
+     * Stores a run durably on a majority of the replicas. Fails with ENOSPC if no majority has free
+     * space.
      *
-     * @param sectors encrypts for a chunk, once. The bytes must live until this call returns
+     * @param sectors encrypts the data for a given chunk, once. The bytes must remain valid until
+     *     this call returns
      */
     public void write(long index, SectorRun run, Function<OpenChunk, PayloadSource> sectors) {
         ValueRun sent = null;
@@ -194,7 +203,10 @@ public final class SharedIo {
         }
     }
 
-    /** Rounds are short, so that a call learns of a later epoch, and of an interrupt. */
+    /**
+     * Returns the timeouts of a round. They are short so that a waiting call notices a newer epoch
+     * or an interrupt.
+     */
     private RoundTimes times() {
         return opener.times(config.hedgeMs(), config.attemptMs());
     }
@@ -202,7 +214,8 @@ public final class SharedIo {
     private void beforeRetry(OpenChunk chunk, Object outcome) {
         if (outcome instanceof QuorumLost(var silent)) {
             chunks.warnOfNoMajority(chunk, silent);
-            // Silence is no reason for a fresh epoch: this host may be the one that is cut off.
+            // Unreachable replicas alone are no reason for a new epoch, because this host may be
+            // the one that is cut off.
             if (chunk.hasReplicaBehind()) {
                 chunks.endEpoch(chunk);
             }

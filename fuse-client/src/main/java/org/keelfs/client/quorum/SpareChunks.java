@@ -23,42 +23,55 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * First chunks of files that this mount has yet to create (DESIGN, "Metadata operations"). With
- * them the fsync of a new file waits for no layout. Guarded by itself; only {@link #close} waits.
+ * Allocates the first chunks of files that this mount has not created yet, so that the fsync of a
+ * new file does not wait for a layout from the metadata server (DESIGN, "Metadata operations").
+ * Once the mount has written a sequence of new files, it requests chunks in batches for the inode
+ * numbers that it will use next. Guarded by its own monitor; only {@link #close} blocks.
  *
- * <p>A spare chunk is either taken by the first write of its file, or given back. It is never both.
+ * <p>A spare chunk is either taken by the first write to its file or returned to the server, never
+ * both.
  */
 public final class SpareChunks {
     private static final Logger LOG = LoggerFactory.getLogger(SpareChunks.class);
 
-    /** New files in a row that get their chunks one by one. Most programs sync fewer files. */
+    /**
+     * Number of consecutive new files that request their chunks individually before batching
+     * starts. Most applications sync fewer files than this.
+     */
     static final int RUN_MIN = 16;
 
-    /** Chunks of the first call. The number doubles with each call while all chunks are used. */
+    /**
+     * Number of chunks in the first request. It doubles with each request as long as all chunks are
+     * used.
+     */
     static final int BATCH_MIN = 2;
 
-    /** With this many, a call costs each file little. */
+    /** Largest batch. At this size the cost of a request per file is already small. */
     static final int BATCH_MAX = 31;
 
     /**
-     * A chunk of this age is given back, and a pause of this length ends a run. The server learns
-     * of dead and full nodes no faster.
+     * Age at which a spare chunk is returned, and also the pause that ends a sequence of new files.
+     * The server does not learn of dead or full nodes any faster than this.
      */
     static final long LIFE_NS = 1_000_000_000L;
 
-    /** Files of one run are at most so many numbers apart. Several threads may take turns. */
+    /**
+     * Largest gap between inode numbers within one sequence of new files. Gaps occur because
+     * several threads may create files in turn.
+     */
     private static final int GAP_MAX = 8;
 
     /**
-     * An unmount waits this long for the server. The end of the session removes most chunks too.
+     * How long an unmount waits for the server to take the chunks back. Ending the session also
+     * removes most of them.
      */
     private static final long CLOSE_MS = 1_000;
 
     /**
-     * A chunk that this mount has asked for.
+     * A spare chunk that this mount has requested.
      *
-     * @param yields {@link OpenChunk.Shared#yields} before the call
-     * @param layout never fails: a failure is a layout with an errno
+     * @param yields the value of {@link OpenChunk.Shared#yields} before the request
+     * @param layout never completes exceptionally; a failure is a layout with an errno
      */
     record Spare(
             InodeId inode,
@@ -85,9 +98,10 @@ public final class SpareChunks {
     }
 
     /**
-     * One file alone needs its first chunk. Asks for the chunks of the next files if that pays.
+     * Called when a single file needs its first chunk. Requests the chunks of the next files if
+     * that is worthwhile.
      *
-     * @param newKey makes the wrapped key of a new chunk
+     * @param newKey creates the wrapped key of a new chunk
      */
     public void onFirstChunk(InodeId inode, Supplier<byte[]> newKey, long nowNs) {
         List<Spare> asked = plan(inode, newKey, nowNs);
@@ -100,8 +114,8 @@ public final class SpareChunks {
     }
 
     /**
-     * Holds the lock while it reads the next numbers. So a file that gets one of them finds its
-     * entry.
+     * Chooses the spare chunks to request. Holds the lock while reading the next inode numbers, so
+     * that a file that is assigned one of them finds its entry.
      */
     private synchronized List<Spare> plan(InodeId inode, Supplier<byte[]> newKey, long nowNs) {
         List<InodeId> next = layouts.nextInodes(1);
@@ -163,11 +177,11 @@ public final class SpareChunks {
     }
 
     /**
-     * The first chunk of a file is being opened.
+     * Takes the spare chunk of a file whose first chunk is being opened.
      *
-     * @param creates whether the caller writes. Any other use finds no chunk
-     * @return null when the file has no spare chunk. Empty when the chunk was given back, and the
-     *     caller has to ask the server now
+     * @param creates whether the caller writes. For any other use the chunk must appear absent
+     * @return null if the file has no spare chunk. The result is empty if the chunk was returned,
+     *     in which case the caller must now ask the server
      */
     @Nullable CompletableFuture<Optional<Spare>> take(InodeId inode, boolean creates) {
         Spare spare;
@@ -182,7 +196,7 @@ public final class SpareChunks {
                     if (creates && layout.getErrno() == 0 && spare.yields == yields.get()) {
                         return CompletableFuture.completedFuture(Optional.of(spare));
                     }
-                    // The other chunks would probably fare no better.
+                    // The other spare chunks are probably unusable too.
                     synchronized (this) {
                         unused.add(spare);
                         endRun();
@@ -191,7 +205,10 @@ public final class SpareChunks {
                 });
     }
 
-    /** The file has lost its first chunk, or this mount has lost the file's lease. */
+    /**
+     * Marks a file's spare chunk as unused, because the file has lost its first chunk or this mount
+     * has lost the file's lease.
+     */
     synchronized void forget(InodeId inode) {
         Spare spare = spares.remove(inode);
         if (spare != null) {
@@ -199,17 +216,20 @@ public final class SpareChunks {
         }
     }
 
-    /** Gives the old chunks back. Called about every second. */
+    /** Returns expired spare chunks to the server. Called about once per second. */
     void sweep(long nowNs) {
         var _ = giveBack(spare -> nowNs - spare.askedNs >= LIFE_NS);
     }
 
-    /** Gives all chunks back. */
+    /** Returns all spare chunks to the server. */
     void close() {
         giveBack(_ -> true).completeOnTimeout(null, CLOSE_MS, TimeUnit.MILLISECONDS).join();
     }
 
-    /** Gives back the chunks that pass the test, and the unused ones. Never fails. */
+    /**
+     * Returns the unused chunks, and those that match the predicate, to the server. The future
+     * never fails.
+     */
     private CompletableFuture<Void> giveBack(Predicate<Spare> leaves) {
         List<Spare> all;
         synchronized (this) {
@@ -230,7 +250,10 @@ public final class SpareChunks {
         return CompletableFuture.allOf(calls.toArray(CompletableFuture<?>[]::new));
     }
 
-    /** Waits for the layouts first: this call must not overtake the one that makes the chunks. */
+    /**
+     * Discards chunks at the server. Waits for their layouts first, because this request must not
+     * overtake the one that creates them.
+     */
     private CompletableFuture<?> discard(List<Spare> some) {
         List<UnusedChunk> chunks =
                 some.stream()

@@ -3,8 +3,9 @@ package org.keelfs.client.quorum;
 import org.keelfs.model.ChunkId;
 
 /**
- * The epoch of a write has ended. No other session had the lease in between. So the same plaintext
- * may be encrypted and sent again under a new timestamp in the new epoch (R6).
+ * Signals that the epoch of a write has ended, and that no other session has held the lease in the
+ * meantime. The same plaintext may therefore be encrypted and sent again under a new timestamp in
+ * the new epoch (R6).
  */
 public final class StaleChunkException extends RuntimeException {
     private static final long serialVersionUID = 1L;

@@ -33,15 +33,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sends the bytes of large writes once, to a replica that passes them on (DESIGN, "Relayed
- * writes"). Each replica then gets the WRITE with a tag of the bytes, and answers it. After any
- * failure the same WRITE goes direct (R6). So a round sees no difference. Thread-safe; never
- * blocks.
+ * Saves the client's network bandwidth on large writes by sending the data only once, to one
+ * replica that forwards it to the others (DESIGN, "Relayed writes"). Each replica then receives the
+ * WRITE request with a tag of the data in place of the data, and replies to it. After any failure
+ * the same WRITE is sent directly (R6), so relaying is invisible to a quorum round. Thread-safe;
+ * never blocks.
  */
 public final class WriteRelay {
     private static final Logger LOG = LoggerFactory.getLogger(WriteRelay.class);
 
-    /** A node that has failed as a relay or as a target gets its bytes direct for this long. */
+    /**
+     * How long a node is sent its data directly after it has failed as a relay or as a relay
+     * target.
+     */
     private static final int SHUNNED_S = 30;
 
     private final ThrottledLog log = new ThrottledLog(LOG::warn);
@@ -79,34 +83,37 @@ public final class WriteRelay {
         return relayedBytes.sum();
     }
 
-    /** Bytes that were pushed, and then sent direct. */
+    /** Returns the number of bytes that were sent to a relay and then had to be resent directly. */
     public long resentBytes() {
         return resentBytes.sum();
     }
 
-    /** Runs of 1 MiB in flight that keep the relays busy; 0 while nothing is relayed. */
+    /**
+     * Returns how many 1 MiB runs must be in flight to keep the relays busy, or 0 while nothing is
+     * being relayed.
+     */
     synchronized int window() {
         return pushedBytes == 0 ? 0 : policy.windowBytes() >> 20;
     }
 
     /**
-     * A frame with this many bytes was answered just now.
+     * Updates the bandwidth estimate when the reply to a frame of the given size arrives.
      *
-     * @param heldUs the time that it spent at its node
+     * @param heldUs the time that the frame spent at its node
      */
     synchronized void onDelivered(int bytes, long sentNs, int heldUs) {
         long arrivedNs = System.nanoTime() - Math.max(0, heldUs) * 1_000L;
-        // A node with a wrong clock says nothing about the line.
+        // Ignore the sample if the node's clock is wrong: it says nothing about the network.
         if (arrivedNs - sentNs > 0) {
             rate.onDelivered(bytes, sentNs, arrivedNs);
         }
     }
 
     /**
-     * Relays a write if that is worth it. Computes the tags of its bytes on this thread.
+     * Relays a write if that is worthwhile. Computes the tags of its data on the calling thread.
      *
-     * @param to the replicas, with one count of the bytes for each
-     * @return the replicas that get the write from here; their counts are taken over
+     * @param to the replicas; the caller holds one reference to the payload for each
+     * @return the replicas to which this class delivers the write; it takes over their references
      */
     List<NodeId> offer(
             Function<NodeId, SignedCapability> capabilities,
@@ -155,7 +162,10 @@ public final class WriteRelay {
         }
     }
 
-    /** The relay changes with each run, so the nodes' lines share the work. */
+    /**
+     * Takes the next waiting run, if the window allows it. The relay rotates with each run to
+     * spread the load over the nodes' network links.
+     */
     private synchronized @Nullable NextPush next() {
         if (waiting.isEmpty() || pushedBytes >= policy.windowBytes()) {
             return null;
@@ -245,7 +255,7 @@ public final class WriteRelay {
                                 });
     }
 
-    /** Null: the node has not done the write. */
+    /** Decodes a node's reply, or returns null if the node has not performed the write. */
     private @Nullable SectorAnswer answerOf(
             RpcReply reply, NodeId relay, RelayedRun run, NodeId node) {
         try {
@@ -254,7 +264,7 @@ public final class WriteRelay {
                 run.link(node).onCrowded();
             }
             if (run.sink().isSatisfied() && batch.getHeldUs() * 1_000L > NodeLink.QUEUED_NS_MAX) {
-                shun(node, "its disk is slow"); // Only its link can shed writes.
+                shun(node, "its disk is slow"); // Only the node's direct link can shed writes.
             }
             synchronized (this) {
                 policy.onAnswer(batch.getCrowded());

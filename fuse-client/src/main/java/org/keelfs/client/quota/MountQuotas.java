@@ -34,20 +34,24 @@ import org.keelfs.wire.proto.QuotaProto.QuotaValue;
 import org.keelfs.wire.proto.QuotaProto.RoomReply;
 
 /**
- * Refuses the calls of a mount that would exceed a quota, and answers df(1) and {@code keelfs du}
- * (DESIGN, "Quotas"). Each call reserves its room before it changes anything. Thread-safe. A caller
- * may use leases, but has locked no file's state.
+ * Enforces quotas in a mount, and provides the figures for df(1) and {@code keelfs du} (DESIGN,
+ * "Quotas"). Before a call changes anything, it obtains a {@link Reservation} of quota headroom
+ * here, or fails with EDQUOT. Thread-safe. A caller may be using leases, but must not hold the lock
+ * of any file's state.
  */
 public final class MountQuotas {
     /**
-     * Extended attribute of each directory: the bytes and the number of files below it, as "BYTES
-     * FILES".
+     * Extended attribute of every directory that reports the bytes and the number of files below
+     * it, as "BYTES FILES".
      */
     public static final Name USAGE = Name.of("system.keelfs.usage");
 
     private static final Usage ONE_FILE = new Usage(0, 1);
 
-    /** Smaller files lose a name without a wait: git(1) links and removes each object. */
+    /**
+     * Unlinking one of several hard links to a file up to this size does not wait for the server,
+     * because git(1) links and unlinks every object.
+     */
     private static final long SMALL_BYTES = 64 << 10;
 
     private final MetadataSession session;
@@ -78,7 +82,9 @@ public final class MountQuotas {
 
     // ---- growth ----
 
-    /** Room for a new size of a file, whose WRITE lease the caller uses. */
+    /**
+     * Reserves quota for growing a file to a new size. The caller is using the file's WRITE lease.
+     */
     public Reservation grow(Call call, InodeUse file, long size) {
         return areAbsent() ? Reservation.none() : grow(call, file.attributes(call), size);
     }
@@ -94,7 +100,10 @@ public final class MountQuotas {
         return anew -> rooms.find(call, file.inode(), owners(file.uid(), file.gid()), anew).all();
     }
 
-    /** Room for one more name of a file, where the file counts now. */
+    /**
+     * Reserves quota for one more hard link to a file, in the quotas that the file is currently
+     * charged to.
+     */
     public Reservation newName(Call call, InodeId inode) {
         if (areAbsent()) {
             return Reservation.none();
@@ -103,7 +112,7 @@ public final class MountQuotas {
         return extend(call, inode, Usage.extraFiles(names + 1, 0) - Usage.extraFiles(names, 0));
     }
 
-    /** Room for a new value of an extended attribute. */
+    /** Reserves quota for a new value of an extended attribute. */
     public Reservation xattr(Call call, InodeId inode, Name name, byte[] value) {
         if (areAbsent()) {
             return Reservation.none();
@@ -133,8 +142,8 @@ public final class MountQuotas {
     }
 
     /**
-     * The same for a write. Lowers the limit of the buffer if only its first part has room, as
-     * write(2) allows.
+     * Reserves quota for the growth caused by a write. If only the first part fits, lowers the
+     * buffer's limit, which results in a short write as write(2) allows.
      */
     public Reservation write(
             Call call, InodeUse use, long offset, boolean append, ByteBuffer source) {
@@ -167,7 +176,7 @@ public final class MountQuotas {
         }
     }
 
-    /** Runs a call that creates an inode in this directory, if there is room. */
+    /** Runs a call that creates an inode in this directory, if the quotas allow it. */
     public Attributes create(Call call, InodeId parent, Supplier<Attributes> creation) {
         try (Reservation room = newInode(call, parent)) {
             Attributes made = creation.get();
@@ -179,7 +188,7 @@ public final class MountQuotas {
         }
     }
 
-    /** Room for one more inode in this directory. */
+    /** Reserves quota for one more inode in this directory. */
     public Reservation newInode(Call call, InodeId parent) {
         return areAbsent()
                 ? Reservation.none()
@@ -202,7 +211,10 @@ public final class MountQuotas {
 
     // ---- moves between quotas ----
 
-    /** Room for an inode with its new owner and group. Null leaves an id as it is. */
+    /**
+     * Reserves an inode's usage in the quotas of its new owner and group. A null id is left
+     * unchanged.
+     */
     public Reservation chown(
             Call call, InodeId inode, @Nullable Integer uid, @Nullable Integer gid) {
         if (areAbsent() || (uid == null && gid == null)) {
@@ -222,8 +234,8 @@ public final class MountQuotas {
     }
 
     /**
-     * Room for a file under a further name. The file counts there as soon as its other names are
-     * gone.
+     * Reserves a file's usage in the quotas of the directory that gets a new hard link to it. The
+     * file is charged there as soon as its other links are gone.
      */
     public Reservation link(Call call, InodeId inode, InodeId parent) {
         return areAbsent()
@@ -232,10 +244,10 @@ public final class MountQuotas {
     }
 
     /**
-     * Room for an inode, with all below it, in another directory.
+     * Reserves quota for moving an inode, with everything below it, to another directory.
      *
-     * @param from its directory, or the file itself
-     * @param replaced loses its name in {@code to}, or null
+     * @param from its current directory, or the file itself
+     * @param replaced the inode whose entry in {@code to} is replaced, or null
      */
     public Reservation move(
             Call call, Attributes moved, InodeId from, InodeId to, @Nullable Attributes replaced) {
@@ -259,7 +271,7 @@ public final class MountQuotas {
             amount = withTree(call, moved).minus(freed).max(Usage.ZERO);
         }
         Reservation room = rooms.reserve(call, gained, amount);
-        // Other mounts may add any amount to a tree between the question and the move.
+        // Other mounts may add any amount to the tree between the usage query and the move.
         boolean needsServer =
                 room.needsServer() || (moved.isDirectory() && !amount.equals(Usage.ZERO));
         return new Reservation(
@@ -273,10 +285,10 @@ public final class MountQuotas {
     }
 
     /**
-     * A file that loses one of several names may then count under other quotas. This is never
-     * refused.
+     * Accounts for the removal of one of several hard links, after which the file may be charged to
+     * other quotas. This is never refused.
      *
-     * @param file loses a name, or null
+     * @param file the file that loses a link, or null
      */
     public Reservation unlink(Call call, @Nullable Attributes file) {
         if (areAbsent() || file == null || file.isDirectory() || file.linkCount() < 2) {
@@ -307,11 +319,11 @@ public final class MountQuotas {
         return Usage.of(inode).plus(inode.isDirectory() ? below(call, inode.inode()) : Usage.ZERO);
     }
 
-    // ---- questions ----
+    // ---- queries ----
 
     /**
-     * The usage below a directory, with all changes of this mount. EACCES without the right to read
-     * the directory.
+     * Returns the usage below a directory, including all changes made by this mount. Fails with
+     * EACCES without permission to read the directory.
      */
     private Usage below(Call call, InodeId directory) {
         call.beforeWait(WaitRank.SERVER);
@@ -324,14 +336,14 @@ public final class MountQuotas {
         return QuotaCodec.decode(reply.getBelow());
     }
 
-    /** The value of {@link #USAGE}. A file has its own usage. */
+    /** Returns the value of {@link #USAGE}. For a file, this is the file's own usage. */
     public byte[] usage(Call call, InodeId inode) {
         Attributes now = reader.attributes(call, inode);
         Usage usage = now.isDirectory() ? below(call, inode) : Usage.of(now);
         return (usage.bytes() + " " + usage.files()).getBytes(StandardCharsets.US_ASCII);
     }
 
-    /** The answer to statfs(2) inside the tightest quota above an inode. */
+    /** Returns the statfs(2) result restricted to the tightest quota above an inode. */
     public FileSystemStatistics limit(Call call, InodeId inode, FileSystemStatistics whole) {
         if (areAbsent()) {
             return whole;

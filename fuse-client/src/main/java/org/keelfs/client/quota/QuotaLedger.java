@@ -16,21 +16,24 @@ import org.keelfs.wire.proto.QuotaProto.QuotaValue;
 import org.keelfs.wire.proto.QuotaProto.RoomReply;
 
 /**
- * The server's last answers about quotas, and this mount's additions since (DESIGN, "Quotas"). No
- * I/O. Guarded by itself.
+ * Lets a mount check quotas without asking the server on every call (DESIGN, "Quotas"). It caches
+ * the server's latest replies about limits and usage, and tracks what this mount has added since.
+ * Performs no I/O. Guarded by its own monitor.
  *
- * <p>The ledger never takes anything off for a removal, and may count an addition twice. So it
- * never shows more room than this mount has left. The figure is exact when the mount has sent
- * everything and asked again.
+ * <p>The ledger never subtracts anything for a removal, and may count an addition twice, so it
+ * never shows more headroom than this mount really has. The figure is exact once the mount has sent
+ * all its changes and queried the server again.
  */
 final class QuotaLedger {
-    /** An answer is used for this time. */
+    /** How long a reply from the server is cached. */
     private static final long VALID_NS = 5_000_000_000L;
 
-    /** Inodes and owners whose quotas are remembered, about 100 bytes each. */
+    /** Maximum number of inodes and owners whose quotas are cached, at about 100 bytes each. */
     private static final int SCOPES_MAX = 50_000;
 
-    /** Levels of new directories that use one answer. The server limits the depth. */
+    /**
+     * How many levels of new directories may inherit one cached reply. The server limits the depth.
+     */
     private static final int LEVELS_MAX = 256;
 
     private static final Usage ALLOWANCE = QuotaRow.MOUNT_ALLOWANCE;
@@ -39,32 +42,36 @@ final class QuotaLedger {
     private final Map<InodeId, Scope> ofInode = BoundedMap.lru(SCOPES_MAX);
     private final Map<QuotaAccount, Scope> ofOwner = BoundedMap.lru(SCOPES_MAX);
 
-    /** Orders questions, the ends of sendings, and {@link #forgetAnswers}. */
+    /** Logical clock that orders queries, completed sends, and {@link #forgetAnswers}. */
     private long clock;
 
     private long forgottenAt;
 
-    /** All that calls of this mount have wanted to add, also under no quota. */
+    /**
+     * Total that the calls of this mount have requested to add, including additions under no quota.
+     */
     private Usage grown = Usage.ZERO;
 
-    /** One quota. The amounts of this mount count from its start. */
+    /**
+     * The headroom accounting of one quota. This mount's amounts are cumulative since its start.
+     */
     static final class Room {
         final QuotaAccount account;
         private Usage limit = Usage.UNLIMITED;
 
-        /** The server's figure. */
+        /** The usage that the server last reported. */
         private Usage used = Usage.ZERO;
 
-        /** By calls that have ended. */
+        /** Amount added by completed calls. */
         private Usage added = Usage.ZERO;
 
-        /** For calls that run. */
+        /** Amount reserved by calls in progress. */
         private Usage reserved = Usage.ZERO;
 
-        /** The part of {@link #added} that the server surely has. */
+        /** The part of {@link #added} that the server is known to have received. */
         private Usage sent = Usage.ZERO;
 
-        /** The part of {@link #added} that {@link #used} surely includes. */
+        /** The part of {@link #added} that {@link #used} is known to include. */
         private Usage included = Usage.ZERO;
 
         private long sentAt;
@@ -93,15 +100,19 @@ final class QuotaLedger {
     /**
      * The quotas above an inode, or the quota of an owner.
      *
-     * @param levels of new directories between the inode and the one that the answer was about
-     * @param inheritedGid of a directory with the setgid bit
+     * @param levels the number of new directories between the inode and the one that the server's
+     *     reply was about
+     * @param inheritedGid the gid of a directory with the setgid bit
      */
     record Scope(List<Room> rooms, Age age, int levels, @Nullable Integer inheritedGid) {}
 
-    /** The moment of a question. */
+    /**
+     * When a query was made, both as a time and as the total that this mount had requested to add
+     * by then.
+     */
     record Age(long askedNs, Usage grown) {}
 
-    /** A question on its way to the server. */
+    /** A quota query in flight to the server. */
     record Question(InodeId inode, List<QuotaAccount> owners, long askedAt, Age age) {}
 
     /** The quotas above an inode, and those of some owners. */
@@ -116,9 +127,11 @@ final class QuotaLedger {
         }
     }
 
-    // ---- answers ----
+    // ---- cached replies ----
 
-    /** Null: the server must be asked. */
+    /**
+     * Returns the cached quotas of an inode and its owners, or null if the server must be queried.
+     */
     synchronized @Nullable Found find(InodeId inode, List<QuotaAccount> owners, long nowNs) {
         Scope scope = ofInode.get(inode);
         if (scope == null || isOld(scope.age, nowNs)) {
@@ -140,8 +153,8 @@ final class QuotaLedger {
     }
 
     /**
-     * Another mount may have moved the inode under a quota. So an answer ends after half of an
-     * allowance too.
+     * Returns whether a cached reply has expired. It also expires after the mount has added half of
+     * its allowance, because another mount may have moved the inode under a quota.
      */
     private boolean isOld(Age age, long nowNs) {
         Usage since = grown.minus(age.grown);
@@ -159,7 +172,10 @@ final class QuotaLedger {
         grown = grown.plus(amount);
     }
 
-    /** The quotas above an inode in the last answer, however old. Null if there is none. */
+    /**
+     * Returns the quotas above an inode according to the last reply, however old, or null if there
+     * is none.
+     */
     synchronized @Nullable List<Room> lastAbove(InodeId inode) {
         return ofInode.get(inode) instanceof Scope scope ? scope.rooms : null;
     }
@@ -198,7 +214,7 @@ final class QuotaLedger {
         return new Found(scope, owned);
     }
 
-    /** A new inode has the quotas of its directory. */
+    /** Records that a new inode inherits the quotas of its directory. */
     synchronized void onMade(InodeId parent, Attributes made) {
         Scope above = ofInode.get(parent);
         if (above != null && above.levels < LEVELS_MAX) {
@@ -211,13 +227,17 @@ final class QuotaLedger {
         }
     }
 
-    /** Other quotas apply to an inode now, and to all below it. */
+    /**
+     * Invalidates cached replies because different quotas now apply to an inode and everything
+     * below it.
+     */
     synchronized void onMoved(Attributes moved) {
         if (moved.isDirectory()) {
             forgetAnswers();
         } else {
             forgottenAt = ++clock;
-            // The old answer stays, to show what has changed.
+            // Keep the old reply, marked as expired, so that the next query can tell what has
+            // changed.
             ofInode.computeIfPresent(
                     moved.inode(),
                     (_, old) ->
@@ -229,7 +249,7 @@ final class QuotaLedger {
         }
     }
 
-    /** Other quotas may apply to any inode now. */
+    /** Drops all cached replies, because different quotas may now apply to any inode. */
     synchronized void forgetAnswers() {
         forgottenAt = ++clock;
         ofInode.clear();
@@ -239,10 +259,10 @@ final class QuotaLedger {
     // ---- additions ----
 
     /**
-     * Reserves an amount in all quotas, or in none.
+     * Reserves an amount in all of the quotas, or in none.
      *
-     * @param withinAllowance whether to refuse while the server has not counted too much of this
-     *     mount
+     * @param withinAllowance whether to refuse if this mount's additions that the server has not
+     *     counted yet would exceed the allowance
      */
     synchronized boolean tryReserve(List<Room> all, Usage amount, boolean withinAllowance) {
         for (Room room : all) {
@@ -262,20 +282,23 @@ final class QuotaLedger {
         return true;
     }
 
-    /** A quota that is exceeded in one part still takes additions to the other. */
+    /**
+     * Checks blocks and files separately, so that a quota that is exceeded in one still accepts
+     * additions to the other.
+     */
     private static boolean fits(Usage amount, Usage left) {
         return amount.blocks() <= Math.max(0, left.blocks())
                 && amount.files() <= Math.max(0, left.files());
     }
 
-    /** Ends a reservation, and adds nothing. */
+    /** Releases a reservation without adding anything. */
     synchronized void release(List<Room> all, Usage amount) {
         all.forEach(room -> room.reserved = room.reserved.minus(amount));
     }
 
     /**
-     * A call has ended. Returns whether half of an allowance is used, so that the mount should
-     * send.
+     * Records that a call has finished. Returns whether half of the allowance is used, in which
+     * case the mount should send its changes.
      *
      * @param reserved the part of the amount that the call still has reserved
      */
@@ -293,7 +316,7 @@ final class QuotaLedger {
         return due;
     }
 
-    /** The first quota that has no room for the amount, or null. */
+    /** Returns the first quota without enough headroom for the amount, or null. */
     synchronized @Nullable Room lacking(List<Room> all, Usage amount) {
         return all.stream()
                 .filter(room -> !fits(room.limited(amount), room.left()))
@@ -301,12 +324,15 @@ final class QuotaLedger {
                 .orElse(null);
     }
 
-    /** Whether the quota lacks the room also if the server has counted all additions already. */
+    /**
+     * Returns whether the quota lacks the headroom even if the server's figure already includes all
+     * additions of this mount.
+     */
     synchronized boolean surelyLacks(Room room, Usage amount) {
         return !fits(room.limited(amount), room.limit.minus(room.used).minus(room.reserved));
     }
 
-    /** The blocks that all these quotas have left. */
+    /** Returns the number of blocks left in the tightest of these quotas. */
     synchronized long blocksLeft(List<Room> all) {
         return Math.max(
                 0,
@@ -320,9 +346,10 @@ final class QuotaLedger {
     }
 
     /**
-     * The mount begins to send. Returns what the server will have afterwards.
+     * Called before the mount sends its changes. Returns the amounts that the server will have
+     * afterwards.
      *
-     * @param withSizes false: only the queue of commands is sent
+     * @param withSizes false if only the command queue is sent, without file sizes
      */
     synchronized Map<Room, Usage> beforeSending(boolean withSizes) {
         Map<Room, Usage> sending = new IdentityHashMap<>();

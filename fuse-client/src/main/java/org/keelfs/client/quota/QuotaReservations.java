@@ -27,15 +27,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps the {@link QuotaLedger} current, and reserves room in it. Thread-safe. A caller may use
- * leases, but has locked no file's state.
+ * Reserves quota headroom in the {@link QuotaLedger}, and does the I/O that keeps the ledger
+ * current. When a reservation does not fit, it sends the mount's pending changes, queries the
+ * server again and retries before it reports EDQUOT. Thread-safe. A caller may be using leases, but
+ * must not hold the lock of any file's state.
  */
 final class QuotaReservations {
     private static final Logger LOG = LoggerFactory.getLogger(QuotaReservations.class);
 
     /**
-     * Times that a call sends and asks while other programs of this mount go on adding. Then the
-     * ledger decides as it is.
+     * How many times a call sends pending changes and queries the server again while other
+     * applications on this mount keep adding. After that, the ledger decides with the figures that
+     * it has.
      */
     private static final int ROUNDS_MAX = 8;
 
@@ -44,7 +47,9 @@ final class QuotaReservations {
     private final UnsentUsage unsent;
     private final Function<InodeId, String> paths;
 
-    /** The ends of the large calls that are making files longer. */
+    /**
+     * One future for each large call that is extending a file; it completes when the call finishes.
+     */
     private final Set<CompletableFuture<Void>> growing = ConcurrentHashMap.newKeySet();
 
     private final AtomicBoolean sendingAhead = new AtomicBoolean();
@@ -52,11 +57,11 @@ final class QuotaReservations {
     /** The inode that this mount has last moved to other quotas, or null. */
     private volatile @Nullable InodeId lastMoved;
 
-    /** Finds the quotas of a call. */
+    /** Finds the quotas that apply to a call. */
     interface Search {
         /**
-         * @param anew whether to ask the server even if an answer is known; the thread may wait
-         *     then
+         * @param anew whether to query the server even if a reply is cached; the thread may then
+         *     block
          */
         List<Room> rooms(boolean anew);
     }
@@ -76,7 +81,7 @@ final class QuotaReservations {
             }
             call.beforeWait(WaitRank.SERVER);
         }
-        // After an error no quota applies: the call itself meets the error too.
+        // If the query fails, no quota applies, because the call itself will meet the same error.
         List<Room> before = ledger.lastAbove(inode);
         Found found = learn(inode, owners);
         if (before != null && !before.containsAll(found.scope().rooms())) {
@@ -107,7 +112,7 @@ final class QuotaReservations {
         long notices = session.news().quotaNotices();
         RoomReply reply = call(request);
         if (reply.getErrno() != 0) {
-            // The inode or its owner may still be in the queue of commands.
+            // The command that creates the inode or sets its owner may still be queued.
             unsent.writer().drain();
             reply = call(request);
         }
@@ -143,7 +148,8 @@ final class QuotaReservations {
         ledger.onWanted(amount);
         boolean isLarge = QuotaLedger.isLarge(amount) && !search.rooms(false).isEmpty();
         if (isLarge) {
-            // A server of release 0.2.0 does not check the command, so the figures must be fresh.
+            // A server of release 0.2.0 does not check the command against quotas, so the figures
+            // must be fresh.
             call.beforeWait(WaitRank.SERVER);
             var _ = search.rooms(true);
         }
@@ -177,10 +183,11 @@ final class QuotaReservations {
     }
 
     /**
-     * The server counts a large call before the call ends, so a reservation would count it twice
-     * meanwhile. Other calls therefore wait for the end of a growth before they get EDQUOT. They
-     * cannot wait for a chown or a rename, which may be waiting for another mount, so these reserve
-     * nothing, and rely on the server's check.
+     * Creates the reservation of a large call. The server counts such a call before it finishes, so
+     * a reservation counts it twice in the interim. Other calls therefore wait for a file's growth
+     * to finish before they fail with EDQUOT. They cannot wait for a chown or a rename, which may
+     * itself be waiting for another mount, so those calls reserve nothing and rely on the server's
+     * check.
      */
     private Reservation ofLargeCall(
             Search search, List<Room> rooms, Usage amount, boolean isGrowth) {
@@ -206,7 +213,10 @@ final class QuotaReservations {
         session.deadlines().awaitEnd(ended, "a large call under a quota");
     }
 
-    /** Sends in the background before the allowance is used up, so that programs seldom wait. */
+    /**
+     * Records a finished call, and sends pending usage in the background before the allowance is
+     * used up, so that applications seldom wait.
+     */
     private void onEnded(
             Search search, List<Room> rooms, Usage reserved, Usage amount, boolean used) {
         if (ledger.onEnded(rooms, reserved, amount, used)
@@ -226,7 +236,7 @@ final class QuotaReservations {
         }
     }
 
-    /** {@link UnsentUsage#send}. */
+    /** Calls {@link UnsentUsage#send}, and records in the ledger what was sent. */
     void send(boolean withSizes, boolean withRemoved) {
         Map<Room, Usage> sending = ledger.beforeSending(withSizes);
         unsent.send(withSizes, withRemoved);
@@ -240,8 +250,8 @@ final class QuotaReservations {
     }
 
     /**
-     * A quota has changed. The ledger has nothing of what this mount added before, so the server
-     * must count that.
+     * Handles a change of a quota. The ledger has no record of what this mount added before the
+     * change, so those additions are sent for the server to count.
      */
     void onQuotaChange() {
         ledger.forgetAnswers();

@@ -4,8 +4,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Room in quotas for one call. The room is free again at the close, unless the call has used it.
- * Confined to the call's thread.
+ * Quota headroom reserved for one call. Closing the reservation releases the headroom, unless the
+ * call has used it. Confined to the call's thread.
  */
 public final class Reservation implements AutoCloseable {
     private final @Nullable Consumer<Boolean> onEnd;
@@ -13,14 +13,14 @@ public final class Reservation implements AutoCloseable {
     private boolean used;
 
     /**
-     * @param onEnd hears whether the room was used
+     * @param onEnd is told whether the reservation was used
      */
     Reservation(@Nullable Consumer<Boolean> onEnd, boolean needsServer) {
         this.needsServer = needsServer;
         this.onEnd = onEnd;
     }
 
-    /** For a call that no quota limits. */
+    /** Returns an empty reservation, for a call that no quota limits. */
     public static Reservation none() {
         return new Reservation(null, false);
     }
@@ -33,7 +33,7 @@ public final class Reservation implements AutoCloseable {
         return needsServer;
     }
 
-    /** The call has made its change. */
+    /** Records that the call has made its change. */
     public void use() {
         used = true;
     }

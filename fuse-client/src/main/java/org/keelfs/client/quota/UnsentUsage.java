@@ -14,8 +14,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sends all that changes usage sums and that only this mount knows. Thread-safe. The caller has
- * locked no file's state.
+ * Sends the pending changes that affect quota usage and that only this mount knows about, so that
+ * the server's totals include them. Thread-safe. The caller must not hold the lock of any file's
+ * state.
  */
 public record UnsentUsage(
         NamespaceWriter writer,
@@ -26,10 +27,11 @@ public record UnsentUsage(
     private static final Logger LOG = LoggerFactory.getLogger(UnsentUsage.class);
 
     /**
-     * Sends the queue of commands, and waits.
+     * Sends the queued commands and waits for them.
      *
-     * @param withSizes also the sizes of files, after their bytes
-     * @param withRemoved also ends the removed files that this mount keeps for a moment
+     * @param withSizes whether to also send the sizes of files, after their data
+     * @param withRemoved whether to also release the unlinked files that this mount keeps for a
+     *     grace period
      */
     void send(boolean withSizes, boolean withRemoved) {
         if (withRemoved) {
@@ -54,8 +56,8 @@ public record UnsentUsage(
     }
 
     /**
-     * A file that the servers refuse must not fail the calls on other files. Its own fsync(2)
-     * reports it.
+     * Runs a step for one file and ignores a refusal by the servers, which must not fail calls on
+     * other files. The file's own fsync(2) reports it.
      */
     private static void unlessRefused(InodeId inode, Runnable step) {
         try {
@@ -68,7 +70,7 @@ public record UnsentUsage(
         }
     }
 
-    /** Sends the size of one file. Its own fsync(2) reports a failure. */
+    /** Sends the size of one file and ignores a failure, which the file's own fsync(2) reports. */
     void trySend(InodeId inode) {
         try {
             writeBacks.send(inode);

@@ -1,4 +1,7 @@
-/** Quotas in a mount: what is left of them, and the refusal of calls that would exceed one. */
+/**
+ * Enforces quotas within a mount: tracks the remaining headroom and refuses calls that would exceed
+ * a quota.
+ */
 @NullMarked
 package org.keelfs.client.quota;
 

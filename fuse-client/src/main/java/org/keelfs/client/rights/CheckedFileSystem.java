@@ -23,11 +23,13 @@ import org.keelfs.namespace.Modes;
 import org.keelfs.namespace.Xattrs;
 
 /**
- * The file system within the rights of its session (DESIGN, "Rights"). Each call gets a caller that
- * the session may speak for. Commands check that caller themselves; this class checks all other
- * operations. The calls of a host with the role root pass unchanged. Thread-safe.
+ * Restricts the file system to the permissions of its session (DESIGN, "Rights"). Each call is
+ * given a caller identity that the session may act as. Metadata commands check that caller
+ * themselves, and this class checks all other operations. Calls from a host with the role root pass
+ * through unchanged. Thread-safe.
  *
- * <p>These checks give programs the answers of a local disk. They protect nothing: the servers do.
+ * <p>These checks exist so that applications get the same results as on a local disk. They are not
+ * a security boundary; the servers enforce the permissions.
  */
 public final class CheckedFileSystem extends ForwardingFileSystem {
     private static final Name DOT = Name.of(".");
@@ -37,7 +39,7 @@ public final class CheckedFileSystem extends ForwardingFileSystem {
     private final MetadataSession session;
     private final InodePermissions permissions;
 
-    /** Of the latest session. */
+    /** The caller mapping for the latest session. */
     private volatile SessionCallers callers;
 
     public CheckedFileSystem(Vfs vfs, MetadataSession session) {
@@ -82,7 +84,7 @@ public final class CheckedFileSystem extends ForwardingFileSystem {
         return admitted;
     }
 
-    /** Admits a call that needs these rights on an inode. */
+    /** Admits a call that needs the given permissions on an inode. */
     private Call allowed(Call call, InodeId inode, int mask) {
         Call admitted = (mask & Modes.WRITE) != 0 ? writer(call) : admit(call);
         if (checks()) {
@@ -96,7 +98,10 @@ public final class CheckedFileSystem extends ForwardingFileSystem {
         var _ = allowed(call, inode, mask);
     }
 
-    /** "." and ".." come only for a file handle (NFS), and are no steps of a path. */
+    /**
+     * Checks search permission, except for "." and "..", which are looked up only for an NFS file
+     * handle and not as path components.
+     */
     @Override
     public Entry lookup(Call call, InodeId parent, Name name) {
         boolean searches = checks() && !name.equals(DOT) && !name.equals(DOT_DOT);
@@ -135,8 +140,9 @@ public final class CheckedFileSystem extends ForwardingFileSystem {
         if (!checks()) {
             return inner.setAttributes(admitted, inode, change);
         }
-        // No command checks these two before they take effect: the first takes the lease from other
-        // mounts, and the second begins an open(O_TRUNC).
+        // No command checks these two changes before they take effect: a truncate by path takes
+        // the lease from other mounts, and clearing setuid and setgid is the first step of an
+        // open(O_TRUNC).
         if ((change.size() != null && change.handle() == 0)
                 || change.equals(AttributeChange.KILL_SUIDGID)) {
             permissions.require(admitted, inode, Modes.WRITE);
@@ -177,7 +183,10 @@ public final class CheckedFileSystem extends ForwardingFileSystem {
         return inner.link(admitted, inode, newParent, newName);
     }
 
-    /** The kernel lets root keep setuid and setgid. No caller of a limited session may. */
+    /**
+     * Clears setuid and setgid in an unprivileged session. The kernel lets root keep these bits,
+     * but no caller of such a session may.
+     */
     @Override
     public int write(
             Call call,
@@ -199,7 +208,10 @@ public final class CheckedFileSystem extends ForwardingFileSystem {
                 fromPageCache);
     }
 
-    /** {@link Vfs#cloneFile}. The clone needs the WRITE lease of a live source. */
+    /**
+     * Checks permissions and calls {@link Vfs#cloneFile}. Cloning a source that is not in a
+     * snapshot needs its WRITE lease, and therefore write permission.
+     */
     public void cloneFile(Call call, InodeId source, InodeId target) {
         vfs.cloneFile(
                 allowed(
@@ -217,7 +229,7 @@ public final class CheckedFileSystem extends ForwardingFileSystem {
                         && permissions.allows(admit(call), inode, Modes.WRITE));
     }
 
-    /** {@link Vfs#setShared}. */
+    /** Checks write permission and calls {@link Vfs#setShared}. */
     public void setShared(Call call, InodeId inode, boolean shared) {
         vfs.setShared(allowed(call, inode, Modes.WRITE), inode, shared);
     }

@@ -19,9 +19,9 @@ import org.keelfs.namespace.Acl;
 import org.keelfs.namespace.Xattrs;
 
 /**
- * A person's mount shows her files as those of her local user. Her uid and primary gid in the
- * cluster change places with the local ones: in attributes, in chown(2) and in ACLs. All other ids
- * stay. Thread-safe.
+ * Makes a user's files appear to belong to the local account on that user's own mount. The user's
+ * uid and primary gid in the cluster are swapped with the local ones in attributes, in chown(2) and
+ * in ACLs. All other ids are unchanged. Thread-safe.
  */
 public final class IdMappedFileSystem extends ForwardingFileSystem {
     private record Swap(int local, int cluster) implements IntUnaryOperator {
@@ -36,7 +36,7 @@ public final class IdMappedFileSystem extends ForwardingFileSystem {
     private final KernelCache kernel;
 
     /**
-     * @param inner of a person's session
+     * @param inner the file system of a user's session
      */
     public IdMappedFileSystem(FileSystem inner, int localUid, int localGid, KernelCache kernel) {
         super(inner);

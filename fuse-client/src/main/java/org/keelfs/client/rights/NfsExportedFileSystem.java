@@ -106,7 +106,8 @@ public final class NfsExportedFileSystem extends ForwardingFileSystem {
             return answer;
         }
         Attributes real = answer.attributes();
-        // The kernel needs a reply that is for its own size, and shows it to no program.
+        // When the kernel asks only for the size, it needs the reply itself and shows it to no
+        // application.
         boolean mayBeShownToServer = !forSize && call.caller().uid() == 0;
         if ((answer.validNs() <= 0 && !mayBeShownToServer) || !mayNeedNarrowing(real)) {
             return answer;
@@ -128,7 +129,10 @@ public final class NfsExportedFileSystem extends ForwardingFileSystem {
         return new AttributesAnswer(real.withRights(narrowed, real.uid(), real.gid()), 0);
     }
 
-    /** The times of a directory do not count, so that a busy one is not refreshed all the time. */
+    /**
+     * Returns whether the kernel's copy is still current. A directory's timestamps are ignored, so
+     * that a busy directory is not refreshed constantly.
+     */
     private static boolean isSameForKernel(@Nullable Attributes known, Attributes now) {
         return known != null
                 && known.mode() == now.mode()

@@ -17,15 +17,15 @@ import org.keelfs.model.Name;
 import org.keelfs.namespace.Modes;
 
 /**
- * Refuses changes of snapshots with EROFS, and keeps the name {@code .snapshots} free in the root.
- * Writes need a writable handle, and so never come for an old file. The server checks too.
- * Thread-safe.
+ * Refuses changes to snapshots with EROFS, and reserves the name {@code .snapshots} in the root
+ * directory. Writes need no check here, because they require a writable handle, which a file in a
+ * snapshot never gets. The server performs these checks too. Thread-safe.
  */
 public final class ReadOnlySnapshots extends ForwardingFileSystem {
     private final UnaryOperator<InodeId> inodeOf;
 
     /**
-     * @param inodeOf translates the kernel's number of an inode to the server's
+     * @param inodeOf translates the kernel's inode number to the server's
      */
     public ReadOnlySnapshots(FileSystem inner, UnaryOperator<InodeId> inodeOf) {
         super(inner);

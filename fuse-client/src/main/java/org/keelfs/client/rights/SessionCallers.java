@@ -7,11 +7,15 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.model.Caller;
 import org.keelfs.model.SessionRights;
 
-/** Turns a local caller into one that a session may speak for. Immutable. */
+/**
+ * Maps the identity of a local caller to one that the session is allowed to act as. A user's
+ * session always acts as that user, and a host's session squashes the ids that it does not own.
+ * Immutable.
+ */
 final class SessionCallers {
     private final SessionRights rights;
 
-    /** The only caller of a person's session; null for a host. */
+    /** The only caller of a user's session, or null for a host's session. */
     private final @Nullable Caller person;
 
     SessionCallers(SessionRights rights) {
@@ -19,7 +23,7 @@ final class SessionCallers {
         this.person = rights.isPerson() ? personOf(rights) : null;
     }
 
-    /** A person with the role root has all capabilities. */
+    /** Returns the caller of a user's session. A user with the role root has all capabilities. */
     static Caller personOf(SessionRights rights) {
         int[] groups =
                 rights.gids().ranges().stream()
@@ -40,8 +44,9 @@ final class SessionCallers {
     }
 
     /**
-     * A host turns root and foreign ids into nobody, as root_squash of exports(5) does. It drops
-     * foreign groups and all capabilities.
+     * Maps a local caller. A host's session maps root and ids outside its ranges to nobody, like
+     * root_squash in exports(5), and drops supplementary groups outside its ranges and all
+     * capabilities.
      */
     Caller of(Caller local) {
         if (person != null) {

@@ -1,6 +1,7 @@
 /**
- * The rights of a session at the mount: callers get the ids that the session may speak for, and
- * their calls are checked.
+ * Applies permissions and identities in the mount, as layers around the file system. Callers are
+ * mapped to the ids that the session may act as, and their calls are checked against the session's
+ * permissions.
  */
 @NullMarked
 package org.keelfs.client.rights;

@@ -19,7 +19,8 @@ final class AclText {
     private static final String RIGHTS = "rwx";
 
     /**
-     * The tag of an entry is 1 shifted by its index here. The second of two equal words has an id.
+     * Tag names. The tag value of an entry is 1 shifted left by its index in this list. Where a
+     * name appears twice, the second is the variant with an id.
      */
     private static final List<String> TAGS =
             List.of("user", "user", "group", "group", "mask", "other");
@@ -28,7 +29,7 @@ final class AclText {
 
     private AclText() {}
 
-    /** Has numbers for users and groups. */
+    /** Converts the xattr value to text, with numeric user and group ids. */
     static String format(byte[] xattr) {
         ByteBuffer in =
                 ByteBuffer.wrap(xattr).order(ByteOrder.LITTLE_ENDIAN).position(Integer.BYTES);
@@ -50,7 +51,7 @@ final class AclText {
         return text.toString();
     }
 
-    /** Names are those of this host. */
+    /** Converts text to the xattr value. User and group names are resolved on this host. */
     static byte[] parse(String text) {
         List<AclLine> lines =
                 Stream.of(text.replaceAll("#.*", "").split("[,\n]"))

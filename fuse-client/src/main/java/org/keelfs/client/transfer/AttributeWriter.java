@@ -17,7 +17,11 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.namespace.Xattrs;
 
-/** Gives an inode the owner, the mode, the times and the xattrs of an entry. Thread-safe. */
+/**
+ * Applies the owner, mode, timestamps and xattrs of a {@link TreeEntry} to an inode during an
+ * import or a restore. It orders the changes so that one does not undo or block another, and sets
+ * only what an unprivileged caller may set. Thread-safe.
+ */
 final class AttributeWriter {
     private static final int SETUID = 04000;
     private static final int SETGID = 02000;
@@ -33,14 +37,14 @@ final class AttributeWriter {
     }
 
     /**
-     * @param keepsOtherXattrs false removes the xattrs that the entry lacks, such as an inherited
-     *     ACL
+     * @param keepsOtherXattrs if false, removes the xattrs that the entry lacks, such as an
+     *     inherited ACL
      */
     void apply(TreeEntry entry, InodeId inode, boolean keepsOtherXattrs) {
         TreeEntry.Stat wanted = entry.stat();
         Attributes now = tree.attributes(inode);
-        // A new owner removes security.capability, so it comes before the xattrs. Without xattrs
-        // one command does all.
+        // Changing the owner removes security.capability, so it must precede the xattrs. Without
+        // xattrs, a single command sets everything.
         boolean chownsLast = tree.isPrivileged() && entry.xattrs().isEmpty();
         if (!chownsLast) {
             now = chown(now, wanted);
@@ -51,7 +55,7 @@ final class AttributeWriter {
         boolean chowns = chownsLast && (now.uid() != wanted.uid() || now.gid() != wanted.gid());
         int mode = wanted.mode();
         if (!chowns && !now.isDirectory()) {
-            // A program must not run with the rights of the user who has imported it.
+            // An executable must not run with the privileges of the user who imported it.
             mode &=
                     ~((now.uid() == wanted.uid() ? 0 : SETUID)
                             | (now.gid() == wanted.gid() ? 0 : SETGID));
@@ -79,7 +83,8 @@ final class AttributeWriter {
     }
 
     /**
-     * A caller without privileges keeps the file, as with cp(1), and sets only a group of its own.
+     * Changes owner and group as far as permitted. As with cp(1), an unprivileged caller remains
+     * the owner and can set only one of its own groups.
      */
     private Attributes chown(Attributes now, TreeEntry.Stat wanted) {
         Integer uid = tree.isPrivileged() && now.uid() != wanted.uid() ? wanted.uid() : null;
@@ -101,7 +106,8 @@ final class AttributeWriter {
                 throw e;
             }
             if (!now.isDirectory()) {
-                // A directory may belong to another user, which says nothing about the group.
+                // EPERM on a directory says nothing about the group, because the directory may
+                // belong to another user.
                 refusedGroups.add(wanted.gid());
             }
         }
@@ -125,11 +131,11 @@ final class AttributeWriter {
                 new TreeSet<Name>(
                         Comparator.comparing(Xattrs::isAcl)
                                 .thenComparing(Comparator.naturalOrder()));
-        // The ACLs come last: they may take the right to write away.
+        // The ACLs come last, because they may remove write permission.
         names.addAll(entry.xattrs().keySet());
         names.addAll(keepsOthers ? List.of() : present);
         names.remove(Xattrs.IMPORT_STATE);
-        // The rules are a setting of the volume, like its quotas.
+        // The erasure-coding (pack) rules are a setting of the volume, like its quotas.
         names.remove(Xattrs.PACK_RULES);
         for (Name name : names) {
             byte[] value = entry.xattrs().get(name);

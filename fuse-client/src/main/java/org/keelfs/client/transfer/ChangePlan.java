@@ -17,11 +17,15 @@ import org.keelfs.client.volume.EntryPath;
 import org.keelfs.model.FileType;
 
 /**
- * Turns the changes between two snapshots into the old names and the entries of a stream. Used by
- * one thread.
+ * Plans an incremental export. From the inodes that differ between two snapshots, it derives the
+ * old paths that the import must move or remove, and the entries that the stream must contain. Used
+ * by one thread.
  */
 final class ChangePlan {
-    /** An inode that differs. The contents of a renamed directory are no changes of their own. */
+    /**
+     * An inode that differs between the snapshots, with its paths in each. The contents of a
+     * renamed directory are not separate changes.
+     */
     record ChangedPaths(
             FileType type,
             List<EntryPath> before,
@@ -38,7 +42,9 @@ final class ChangePlan {
         }
     }
 
-    /** The new path of each changed directory by its old path; null if it is removed. */
+    /**
+     * Maps the old path of each changed directory to its new path, or to null if it was removed.
+     */
     private final Map<EntryPath, @Nullable EntryPath> directories = new HashMap<>();
 
     private final SortedMap<EntryPath, @Nullable EntryPath> entries = new TreeMap<>();
@@ -61,7 +67,8 @@ final class ChangePlan {
                 default -> filesThatGo.addAll(planFile(change));
             }
         }
-        // A name that an entry replaces stays until then.
+        // An old path that an entry of the stream replaces is left in place until that entry is
+        // imported.
         Set<EntryPath> newDirectories =
                 changes.stream()
                         .filter(change -> change.type() == FileType.DIRECTORY)
@@ -74,8 +81,8 @@ final class ChangePlan {
             }
         }
         sockets.forEach(path -> entries.put(path, null));
-        // The import changes the mtimes of the directories in which it works. Their entries set the
-        // mtimes back.
+        // The import changes the mtime of each directory that it modifies. Including these
+        // directories as entries restores their mtimes.
         addDirectory(EntryPath.TOP);
         changes.forEach(change -> change.after().forEach(path -> addDirectory(path.parent())));
         oldNames.forEach(old -> addDirectory(newPathOf(old.from().parent())));
@@ -109,7 +116,7 @@ final class ChangePlan {
         }
     }
 
-    /** Returns the old names that the file does not keep. */
+    /** Plans the entries of a changed file, and returns the old paths that it does not keep. */
     private List<EntryPath> planFile(ChangedPaths change) {
         List<EntryPath> after = change.after().stream().sorted().toList();
         if (after.isEmpty()) {
@@ -122,8 +129,8 @@ final class ChangePlan {
             entries.put(after.getFirst(), null);
             return change.before();
         }
-        // The bytes are there already. One name stays or moves, and the others are hard links to
-        // that one.
+        // The destination already has the data. One link stays or is moved, and the other paths
+        // become hard links to it.
         Set<EntryPath> wanted = new HashSet<>(after);
         EntryPath old =
                 change.before().stream()
@@ -144,14 +151,15 @@ final class ChangePlan {
     }
 
     /**
-     * The new path of an old name that stays in its directory. Null if that directory is removed.
+     * Returns the new path of an old entry that stays in its directory, or null if that directory
+     * is removed.
      */
     private @Nullable EntryPath placeOf(EntryPath old) {
         EntryPath parent = newPathOf(old.parent());
         return parent == null ? null : parent.child(old.name());
     }
 
-    /** Null if the directory is removed. */
+    /** Returns the new path of an old directory, or null if it is removed. */
     private @Nullable EntryPath newPathOf(EntryPath directory) {
         EntryPath path = EntryPath.TOP;
         for (EntryPath step : directory.steps()) {

@@ -10,18 +10,24 @@ import org.keelfs.base.FsException;
 import org.keelfs.client.volume.EntryPath;
 
 /**
- * The header of an export: its snapshot, and with {@code --since} the older snapshot and the names
- * that have moved or gone. The lines travel as comments of global headers, in front of the first
- * entry. Used by one thread.
+ * Writes and parses the information that an export adds to its tar stream: the exported snapshot
+ * and, with {@code --since}, the older snapshot and the paths that were moved or removed. The lines
+ * are stored as comments in global headers before the first entry. Used by one thread.
  */
 final class ExportHeader {
-    /** The last comment of an export that has left entries out. */
+    /** The final comment of an export that omitted some entries. */
     static final String INCOMPLETE = "keelfs incomplete";
 
-    /** The comment behind a file whose bytes could not all be read. Zeros stand in for the rest. */
+    /**
+     * The comment that follows a file which could not be read completely. The rest of the file is
+     * filled with zeros.
+     */
     static final String PADDED = "keelfs padded";
 
-    /** An import keeps all lines in memory. This is enough for about 700,000 names. */
+    /**
+     * Size limit of the header, because an import keeps all lines in memory. It is enough for about
+     * 700,000 paths.
+     */
     private static final long BYTES_MAX = 48 << 20;
 
     private static final String PREFIX = "keelfs ";
@@ -34,14 +40,14 @@ final class ExportHeader {
     private long bytes;
 
     /**
-     * A name of the older snapshot that the newer one lacks.
+     * A path in the older snapshot that the newer one lacks.
      *
-     * @param to the path in the newer snapshot; null if the name is removed
+     * @param to the path in the newer snapshot, or null if the entry was removed
      */
     record OldName(EntryPath from, boolean isDirectory, @Nullable EntryPath to) {}
 
     /**
-     * @param snapshot one word, as is {@code since}
+     * @param snapshot must be a single word, as must {@code since}
      */
     static List<String> lines(String snapshot, @Nullable String since, List<OldName> oldNames) {
         var lines = new ArrayList<>(List.of(PREFIX + "snapshot " + snapshot));
@@ -61,7 +67,7 @@ final class ExportHeader {
         return lines;
     }
 
-    /** The comment for a file whose bytes the stream lacks. */
+    /** Returns the comment that marks a file whose data is missing from the stream. */
     static String unreadable(EntryPath path) {
         return PREFIX + "unreadable " + EntryPath.escape(path.raw());
     }
@@ -79,8 +85,8 @@ final class ExportHeader {
     }
 
     /**
-     * Takes a comment of any tar stream. Throws an IllegalArgumentException at a bad line of an
-     * export.
+     * Processes a comment of any tar stream. Throws IllegalArgumentException if the stream is an
+     * export and a line is malformed.
      */
     void onComment(String comment) {
         if (begins(comment) || (snapshot != null && comment.startsWith(PREFIX))) {
@@ -129,7 +135,7 @@ final class ExportHeader {
         }
     }
 
-    /** Null: the stream is no export. */
+    /** Returns the exported snapshot, or null if the stream is not a Keelfs export. */
     @Nullable String snapshot() {
         return snapshot;
     }

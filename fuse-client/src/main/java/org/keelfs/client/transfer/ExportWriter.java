@@ -31,14 +31,18 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.SectorRun;
 
 /**
- * Writes files of a snapshot into a tar stream, in the order of the calls. Workers read the next
- * files meanwhile. Used by one thread.
+ * Writes files of a snapshot to a tar stream, in the order in which they are added. While one file
+ * is written, worker threads read the following files ahead. An unreadable file is reported and
+ * noted in the stream, and the export continues. Used by one thread.
  */
 final class ExportWriter implements AutoCloseable {
-    /** Files that are read at a time. */
+    /** Maximum number of files that are read ahead. */
     private static final int AHEAD_MAX = 64;
 
-    /** Their paths stay in memory. With so many, the cluster is down. */
+    /**
+     * Limit on unreadable files, whose paths are kept in memory. This many means that the cluster
+     * is down.
+     */
     private static final int UNREADABLE_MAX = 100_000;
 
     private static final int SECTOR_BYTES = SectorRun.SECTOR_BYTES;
@@ -50,7 +54,7 @@ final class ExportWriter implements AutoCloseable {
     private final ExecutorService workers;
     private final Deque<CompletableFuture<@Nullable Prepared>> ahead = new ArrayDeque<>();
 
-    /** The files whose bytes could not be read. Workers add to it too. */
+    /** The files whose data could not be read. Worker threads also add to this set. */
     private final Set<EntryPath> unreadable = new ConcurrentSkipListSet<>();
 
     private record Prepared(TreeEntry entry, List<DataRange> ranges, TarWriter.Body body) {}
@@ -117,7 +121,7 @@ final class ExportWriter implements AutoCloseable {
         }
     }
 
-    /** The last comments of the stream, after {@link #drain}. */
+    /** Returns the final comments of the stream. Call it after {@link #drain}. */
     List<String> trailer() {
         var lines = new ArrayList<>(unreadable.stream().map(ExportHeader::unreadable).toList());
         if (report.failures() > lines.size()) {
@@ -175,7 +179,10 @@ final class ExportWriter implements AutoCloseable {
         return new Prepared(entry, ranges, bytes::writeTo);
     }
 
-    /** Also checks the right to read the file, before its header is written. */
+    /**
+     * Returns the ranges of a file that hold data. Opening the file also checks read permission
+     * before its header is written.
+     */
     private List<DataRange> rangesOf(Attributes file) {
         long handle = files.open(tree.call(), file.inode(), OpenFlags.READ_ONLY).handle();
         try {
@@ -185,7 +192,7 @@ final class ExportWriter implements AutoCloseable {
             var ranges = new ArrayList<DataRange>();
             long at = seek(file, handle, 0, OpenFlags.SEEK_DATA);
             while (at < file.size()) {
-                // The map of the stream has one more range, at the end.
+                // Leave space for one more range, which the stream's sparse map has at its end.
                 long end =
                         ranges.size() + 2 < PaxRecords.RANGES_MAX
                                 ? seek(file, handle, at, OpenFlags.SEEK_HOLE)
@@ -211,7 +218,8 @@ final class ExportWriter implements AutoCloseable {
     }
 
     /**
-     * The header is written already. So zeros fill the rest of an unreadable file, as in GNU tar.
+     * Copies a file's data. If it becomes unreadable, fills the rest with zeros as GNU tar does,
+     * because the header has already been written.
      */
     private void copyOrPad(
             EntryPath path, Attributes file, List<DataRange> ranges, OutputStream out)

@@ -12,12 +12,16 @@ import org.keelfs.client.volume.Volume;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Name;
 
-/** Compares two files of a volume, live or old. Thread-safe. */
+/**
+ * Compares the contents and attributes of two files of a volume, each of which may be live or in a
+ * snapshot. Thread-safe.
+ */
 public record FileComparison(Volume tree, ChunkMapComparison chunks) {
     private static final int BLOCK_BYTES = 256 << 10;
 
     /**
-     * Whether both are one inode that has not changed. Writes to a shared device change no time.
+     * Returns whether both are the same inode and it has not changed. This is never true for a
+     * shared block device, because writes to it update no timestamp.
      */
     private static boolean isUntouched(Attributes one, Attributes other) {
         return one.inode().live().equals(other.inode().live())
@@ -55,7 +59,11 @@ public record FileComparison(Volume tree, ChunkMapComparison chunks) {
         };
     }
 
-    /** Bytes change before the inode does, and their mount may die in between. */
+    /**
+     * Returns whether two files share all their chunks. An unchanged inode does not prove this,
+     * because data is written before the inode is updated, and the writing mount may die in
+     * between.
+     */
     private boolean shareAllChunks(Attributes one, Attributes other) {
         try {
             return !one.isRegular()
@@ -113,7 +121,7 @@ public record FileComparison(Volume tree, ChunkMapComparison chunks) {
         return one.mode() == other.mode() && one.uid() == other.uid() && one.gid() == other.gid();
     }
 
-    /** Whether the rights, the mtime and the xattrs are equal. */
+    /** Returns whether the mode, owner, group, mtime and xattrs are equal. */
     public boolean hasSameAttributes(Attributes one, Attributes other) {
         if (isUntouched(one, other)) {
             return true;

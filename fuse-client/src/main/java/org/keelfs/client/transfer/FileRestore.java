@@ -27,20 +27,20 @@ import org.keelfs.namespace.RenameCommand;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
 
 /**
- * Brings back single files, by clones. Thread-safe.
+ * Restores individual files from a snapshot by cloning them. Thread-safe.
  *
- * <p>A file that is still the same inode changes in place. Any other file gets its name by a rename
- * when it is complete. The temporary name follows from the final one, so the next run removes what
- * an interrupted run has left.
+ * <p>A file that is still the same inode is changed in place. Any other file is created under a
+ * temporary name and renamed when it is complete. The temporary name is derived from the final one,
+ * so that the next run removes what an interrupted run left behind.
  */
 final class FileRestore {
     /**
-     * A larger file whose times do not tell is cloned again. That costs less than to compare its
-     * bytes.
+     * Largest file whose data is compared when its timestamps are inconclusive. A larger file is
+     * cloned again, which is cheaper than comparing it.
      */
     private static final int COMPARED_BYTES_MAX = 1 << 20;
 
-    /** Begins the name of a file that is not complete yet. */
+    /** Name prefix of a file that is not yet completely restored. */
     static final String TEMPORARY_PREFIX = ".keelfs-restore-";
 
     private final ClientStack client;
@@ -51,10 +51,13 @@ final class FileRestore {
     private final AttributeWriter attributes;
     private final FileComparison comparison;
 
-    /** The kept inodes with several names. Each stands for one old file only. */
+    /**
+     * Live inodes with several hard links that the restore has kept. Each may represent only one
+     * file of the snapshot.
+     */
     private final Set<InodeId> kept = ConcurrentHashMap.newKeySet();
 
-    /** The name that an old file gets. */
+    /** The live directory entry to which a file of the snapshot is restored. */
     record LiveName(InodeId parent, EntryPath path) {}
 
     FileRestore(ClientStack client, Volume tree, RestoreOptions order, TransferReport report) {
@@ -71,7 +74,9 @@ final class FileRestore {
         return tree.find(name.parent(), name.path().name());
     }
 
-    /** Whether the name still has the inode of then. */
+    /**
+     * Returns whether the directory entry still refers to the inode that it had in the snapshot.
+     */
     boolean isSameInode(Attributes old, @Nullable Attributes now) {
         return order.isInPlace() && now != null && now.inode().equals(old.inode().live());
     }
@@ -89,8 +94,8 @@ final class FileRestore {
     }
 
     /**
-     * Whether an inode with several names may stand for this old file. An inode of then stands only
-     * for itself.
+     * Tries to claim a live inode with several hard links as the restored version of this snapshot
+     * file. An inode that exists in the snapshot can represent only itself.
      */
     private boolean claim(Attributes old, Attributes now) {
         boolean isOfOther =
@@ -98,7 +103,7 @@ final class FileRestore {
         return !isOfOther && kept.add(now.inode());
     }
 
-    /** The same inode in a snapshot, or null. */
+    /** Returns the attributes that a live inode has in a snapshot, or null. */
     private @Nullable Attributes in(SnapshotValue snapshot, Attributes now) {
         try {
             return tree.attributes(now.inode().inSnapshot(snapshot.getNumber()));
@@ -112,7 +117,7 @@ final class FileRestore {
         }
     }
 
-    /** Gives a restored file a further name. */
+    /** Adds another hard link to a restored file. */
     void link(InodeId inode, LiveName name) {
         Attributes now = find(name);
         if (now == null) {
@@ -129,7 +134,10 @@ final class FileRestore {
         }
     }
 
-    /** Returns false if the file must make way for a new inode. */
+    /**
+     * Tries to keep the live inode, updating it if necessary. Returns false if it must be replaced
+     * by a new inode.
+     */
     private boolean keep(Attributes old, Attributes now, EntryPath path) {
         boolean sameInode = isSameInode(old, now);
         boolean clones = order.overwrites() && !now.isSharedDevice();
@@ -140,7 +148,8 @@ final class FileRestore {
             }
             return sameInode;
         }
-        // A caller without privileges gets no other owner, so a repetition must not ask for it.
+        // An unprivileged caller cannot give a file to another owner, so a repeated restore must
+        // not insist on the original owner.
         boolean isOwnCopy =
                 !order.overwrites()
                         && !sameInode
@@ -157,8 +166,8 @@ final class FileRestore {
     }
 
     /**
-     * Throws unless a name of this file may go. A kept inode has another name, and this restore may
-     * have changed it.
+     * Throws unless a link to this file may be removed. A kept inode is exempt from the check when
+     * overwriting, because it has another link and this restore may have changed it.
      */
     void requireMayRemove(Attributes now, EntryPath path) {
         if (!order.overwrites() || !kept.contains(now.inode())) {
@@ -166,7 +175,10 @@ final class FileRestore {
         }
     }
 
-    /** Throws unless the snapshot for the undo has this file, or the caller does without one. */
+    /**
+     * Throws unless the file may be overwritten. In particular, the undo snapshot, if the caller
+     * uses one, must contain the file's current state.
+     */
     private void requireMayOverwrite(Attributes now, EntryPath path) {
         FsException.require(
                 order.overwrites(), Errno.EEXIST, "it exists and differs; --force overwrites it");
@@ -199,7 +211,8 @@ final class FileRestore {
         long handle = files.open(call, now.inode(), OpenFlags.WRITE_ONLY).handle();
         try {
             if (!FileComparison.hasSameRights(old, now)) {
-                // The old contents must not be open to the present readers.
+                // Restore the permissions first, so that the old contents are not exposed to the
+                // file's current readers.
                 setAttributesIfOwner(old, now.inode(), path);
             }
             if (now.size() > old.size()) {
@@ -220,8 +233,8 @@ final class FileRestore {
     }
 
     /**
-     * Makes an inode under a temporary name, and renames it. After a failure the present file
-     * stays.
+     * Creates an inode under a temporary name and renames it into place. After a failure the
+     * existing file is unchanged.
      */
     private InodeId replace(LiveName name, @Nullable Attributes now, Function<Name, InodeId> make) {
         if (now != null) {
@@ -302,7 +315,7 @@ final class FileRestore {
         return made;
     }
 
-    /** Gives an inode the owner, the mode, the times and the xattrs of an old one. */
+    /** Copies the owner, mode, timestamps and xattrs of a snapshot file to an inode. */
     private void setAttributes(Attributes old, InodeId inode, EntryPath path) {
         var stat =
                 new TreeEntry.Stat(old.mode(), old.uid(), old.gid(), old.mtimeNs(), old.atimeNs());
@@ -320,7 +333,10 @@ final class FileRestore {
                 false);
     }
 
-    /** The same, but the file of another user keeps its attributes, as with cp(1). */
+    /**
+     * Copies the attributes of a snapshot file to an inode, except that, as with cp(1), another
+     * user's file keeps its attributes if the caller is unprivileged.
+     */
     void setAttributesIfOwner(Attributes old, InodeId inode, EntryPath path) {
         try {
             setAttributes(old, inode, path);

@@ -29,9 +29,10 @@ import org.keelfs.model.Name;
 import org.keelfs.namespace.Xattrs;
 
 /**
- * System calls on the files of this host. The JDK has none for holes, ACLs or names that are not
- * UTF-8. Each call names a file by its open directory, so nobody can put a symbolic link into the
- * path meanwhile. Names have one char for each byte. Thread-safe.
+ * System calls on the local files of this host, made directly because the JDK has no API for holes,
+ * ACLs or names that are not UTF-8. Each call addresses a file relative to its open directory, so
+ * that nobody can insert a symbolic link into the path between calls. Names are strings with one
+ * char per byte. Thread-safe.
  */
 @SuppressWarnings("restricted")
 final class LocalFiles {
@@ -98,7 +99,7 @@ final class LocalFiles {
     /** The identity of an inode on this host. */
     record LocalId(long device, long inode) {}
 
-    /** The answer of statx(2). */
+    /** The result of statx(2). */
     record LocalStat(
             LocalId id,
             FileType type,
@@ -144,7 +145,7 @@ final class LocalFiles {
         return arena.allocateFrom(raw, StandardCharsets.ISO_8859_1).address();
     }
 
-    /** The words of strerror(3). */
+    /** Returns the strerror(3) message in lower case. */
     static String describe(int errno) {
         try (Arena arena = Arena.ofConfined()) {
             return MemorySegment.ofAddress(call(arena, CFunction.STRERROR, errno))
@@ -155,8 +156,8 @@ final class LocalFiles {
     }
 
     /**
-     * Opens a file or a directory for reading. Never follows a symbolic link in the last name, and
-     * never waits for a FIFO.
+     * Opens a file or a directory for reading. Never follows a symbolic link in the last path
+     * component, and never blocks on a FIFO.
      */
     static int open(int directory, String name) throws LocalException {
         try (Arena arena = Arena.ofConfined()) {
@@ -178,7 +179,7 @@ final class LocalFiles {
     }
 
     /**
-     * @param name empty: the open file itself
+     * @param name if empty, the open file descriptor itself is examined
      */
     static LocalStat stat(int directory, String name) throws LocalException {
         try (Arena arena = Arena.ofConfined()) {
@@ -214,7 +215,10 @@ final class LocalFiles {
         }
     }
 
-    /** The next names of an open directory, with "." and "..". Empty at its end. */
+    /**
+     * Returns the next entries of an open directory, including "." and "..". The list is empty at
+     * the end of the directory.
+     */
     static List<String> nextNames(int directory) throws LocalException {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment page = arena.allocate(LISTING_BYTES, Long.BYTES);
@@ -327,7 +331,7 @@ final class LocalFiles {
         }
     }
 
-    /** Returns the size if there is no such place. */
+    /** Finds the next data or hole, and returns the file size if there is none. */
     private static long seek(int file, LocalStat stat, long from, int whence)
             throws LocalException {
         if (!stat.hasHoles()) {
@@ -341,7 +345,10 @@ final class LocalFiles {
         }
     }
 
-    /** The id of a user or a group of this host. The C library has one buffer for the answers. */
+    /**
+     * Looks up the id of a user or a group on this host. Synchronized because the C library returns
+     * the results in a single static buffer.
+     */
     static synchronized int idOf(String name, boolean isGroup) {
         try (Arena arena = Arena.ofConfined()) {
             long found =

@@ -18,14 +18,14 @@ import org.keelfs.model.FileType;
 import org.keelfs.model.Name;
 
 /**
- * The entries of a directory of this host. Never follows a symbolic link below that directory. Used
- * by one thread.
+ * Walks a local directory tree as the source of an import. Never follows a symbolic link below the
+ * top directory. Used by one thread.
  */
 final class LocalTree implements TreeSource, AutoCloseable {
     private final TransferReport report;
     private final Deque<OpenDirectory> levels = new ArrayDeque<>();
 
-    /** The first path of each file with several names. */
+    /** The first path seen for each file with several hard links. */
     private final Map<LocalId, EntryPath> linked = new HashMap<>();
 
     private @Nullable Sourced top;
@@ -126,7 +126,10 @@ final class LocalTree implements TreeSource, AutoCloseable {
         return new Sourced(entry, contents);
     }
 
-    /** The bytes of one file must not get the owner and the mode of another. */
+    /**
+     * Opens a file and verifies that it is still the inode that was examined, so that one file's
+     * data cannot get the owner and mode of another.
+     */
     private static int open(int directory, String name, LocalStat expected) throws LocalException {
         int descriptor = LocalFiles.open(directory, name);
         try {

@@ -24,32 +24,37 @@ import org.keelfs.namespace.RenameCommand;
 import org.keelfs.namespace.Xattrs;
 
 /**
- * A directory that is a copy of a snapshot of another volume. Checks that an export fits the
- * directory, and moves and removes the old names (DESIGN, "Export and import"). Used by one thread.
+ * Maintains a directory as a copy of a snapshot of another volume, so that incremental exports can
+ * be applied to it. Checks that an export matches the directory's state, and moves and removes the
+ * old paths (DESIGN, "Export and import"). Used by one thread.
  *
- * <p>The xattr {@link Xattrs#IMPORT_STATE} of the directory tells how far the last import came.
- * Each step can be repeated. The state changes only when the step before is durable. Further lines
- * name the files that are missing or old, because an export could not read them.
+ * <p>The directory's xattr {@link Xattrs#IMPORT_STATE} records how far the last import got. Each
+ * step can be repeated, and the state advances only when the previous step is durable, so an
+ * interrupted import can be run again. Further lines of the xattr list the files that are missing
+ * or outdated because an export could not read them.
  */
 final class Mirror {
-    /** The old names are going into the staging directory. No new name exists yet. */
+    /**
+     * State in which the old entries are being moved into the staging directory. No new entry
+     * exists yet.
+     */
     private static final String OUT = "out ";
 
-    /** No old name is left. The new names are being made. */
+    /** State in which all old entries are gone and the new ones are being created. */
     private static final String IN = "in ";
 
-    /** The directory is equal to the snapshot. */
+    /** State in which the directory is equal to the snapshot. */
     private static final String DONE = "done ";
 
     /**
-     * Half of the room for the xattrs of an inode. With more unreadable files, the import stays
-     * unfinished.
+     * Size limit of the state, half of the xattr capacity of an inode. If the list of unreadable
+     * files is longer, the import stays unfinished.
      */
     private static final int STATE_BYTES_MAX = 32 << 10;
 
     private static final String RESYNC = "import a whole snapshot with --delete";
 
-    /** The unreadable files, by their present paths. */
+    /** The current paths of the files that an export could not read. */
     private final Set<EntryPath> missing = new TreeSet<>();
 
     private final Volume tree;
@@ -65,7 +70,10 @@ final class Mirror {
         this.report = report;
     }
 
-    /** Entries from elsewhere come, so the directory is not a copy of a snapshot any more. */
+    /**
+     * Clears the state, because entries from another source are about to be imported and the
+     * directory will no longer be a copy of a snapshot.
+     */
     void forget() {
         if (!state().isEmpty()) {
             report.warn(
@@ -77,9 +85,10 @@ final class Mirror {
     }
 
     /**
-     * Prepares for a whole snapshot. Returns whether the directory will be equal to it.
+     * Prepares for the import of a whole snapshot. Returns whether the directory will be equal to
+     * it.
      *
-     * @param deletes whether the import removes all other names
+     * @param deletes whether the import removes all other entries
      */
     boolean beginWhole(String snapshot, boolean deletes, boolean force) {
         if (List.of(IN + snapshot, DONE + snapshot).contains(state())
@@ -103,7 +112,9 @@ final class Mirror {
         return false;
     }
 
-    /** Reads the unreadable files of earlier streams. Returns whether there are any. */
+    /**
+     * Loads the list of files that earlier exports could not read. Returns whether there are any.
+     */
     boolean loadMissing() {
         stored().lines()
                 .skip(1)
@@ -112,7 +123,8 @@ final class Mirror {
     }
 
     /**
-     * Returns whether an entry can be written. New attributes or names of a missing file cannot.
+     * Returns whether an entry can be written. An entry that only gives new attributes or a new
+     * hard link to a missing file cannot.
      */
     boolean onEntry(TreeEntry entry) {
         if (entry.linkTo() instanceof EntryPath first && missing.contains(first)) {
@@ -123,7 +135,10 @@ final class Mirror {
         return true;
     }
 
-    /** The path after the moves, or null if the name is removed. The deepest old name decides. */
+    /**
+     * Returns a path after the moves, or null if it is removed. The deepest old path that contains
+     * it decides.
+     */
     private static @Nullable EntryPath moved(EntryPath path, Map<EntryPath, OldName> oldNames) {
         for (EntryPath step : path.steps().reversed()) {
             if (oldNames.get(step) instanceof OldName old) {
@@ -158,7 +173,10 @@ final class Mirror {
         return state().equals(DONE + snapshot);
     }
 
-    /** Brings the old names to their new places, and removes the others. */
+    /**
+     * Begins an incremental import by moving the old entries to their new paths, through a staging
+     * directory, and removing the others.
+     */
     void beginChanges(String snapshot, String since, List<OldName> oldNames, boolean force) {
         String step = snapshot + " " + since;
         var staging =
@@ -169,7 +187,7 @@ final class Mirror {
                                                 Sha256.begin().digest(EntryPath.bytes(step)),
                                                 0,
                                                 8));
-        // A name leaves before its directory, and arrives after it.
+        // An entry is moved out before its directory, and moved in after it.
         List<OldName> leaving =
                 oldNames.stream().sorted(Comparator.comparing(OldName::from).reversed()).toList();
         List<OldName> moves =
@@ -210,8 +228,8 @@ final class Mirror {
     }
 
     /**
-     * All entries are written, except the files that the export could not read. Reports all files
-     * that are missing.
+     * Called when all entries are written, except for the files that the export could not read.
+     * Reports all missing files.
      */
     void onComplete(String snapshot, Set<EntryPath> unreadable) {
         missing.addAll(unreadable);
@@ -259,8 +277,8 @@ final class Mirror {
     }
 
     /**
-     * The second word of a state is the name of a snapshot, a slash, and numbers that no other
-     * snapshot has.
+     * Describes the snapshot of a state. The state's second word consists of the snapshot's name, a
+     * slash, and numbers that identify it uniquely.
      */
     private static String nameIn(String state) {
         return "snapshot " + state.replaceFirst("^\\S* (\\S*)/(\\S*).*", "'$1' ($2)");
@@ -280,7 +298,10 @@ final class Mirror {
         }
     }
 
-    /** A name that is missing has left in an earlier run. */
+    /**
+     * Moves an old entry into the staging directory, or removes it. An entry that no longer exists
+     * was handled by an earlier run.
+     */
     private void takeOut(OldName old, InodeId stage, @Nullable Name staged) {
         Attributes found = tree.find(old.from());
         if (found == null) {
@@ -320,7 +341,10 @@ final class Mirror {
         }
     }
 
-    /** The next steps rest on this one, so each failure ends the import. */
+    /**
+     * Runs a step for one path. Any failure aborts the import, because the later steps depend on
+     * this one.
+     */
     private static void at(EntryPath path, Runnable step) {
         try {
             step.run();

@@ -17,10 +17,10 @@ import org.keelfs.model.Name;
 import org.keelfs.namespace.RenameCommand;
 
 /**
- * One line of the file of {@code keelfs batch}.
+ * One namespace operation, parsed from a line of the input file of {@code keelfs batch}.
  *
- * @param line its number, from 1
- * @param arguments one char for each byte
+ * @param line the line number, starting at 1
+ * @param arguments strings with one char per byte
  */
 public record NameChange(int line, Verb verb, List<String> arguments) {
     /** The first word of a line. */
@@ -72,7 +72,7 @@ public record NameChange(int line, Verb verb, List<String> arguments) {
     }
 
     /**
-     * @param beforeChange gets each existing file that is about to change
+     * @param beforeChange is called with each existing file that is about to change
      */
     public void apply(Volume tree, Consumer<InodeId> beforeChange) {
         FileSystem files = tree.files();

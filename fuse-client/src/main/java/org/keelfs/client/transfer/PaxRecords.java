@@ -10,14 +10,15 @@ import org.keelfs.client.volume.EntryPath;
 import org.keelfs.model.Name;
 
 /**
- * The records of an extended header of pax(1), with one char for each byte. Stateless.
+ * Formats and parses the records of a pax(1) extended header, as strings with one char per byte.
+ * Stateless.
  *
- * <p>Commons Compress reads and writes the header blocks, but not these records. Its code takes
- * them as UTF-8, which damages binary xattrs and other names. It also cuts times to 100 ns, and
- * refuses sparse files from 2 GiB on.
+ * <p>Commons Compress reads and writes the header blocks, but is not used for these records. It
+ * treats them as UTF-8, which corrupts binary xattrs and names in other encodings. It also
+ * truncates times to 100 ns, and rejects sparse files of 2 GiB or more.
  */
 final class PaxRecords {
-    /** The xattrs of an inode have at most 256 KiB. */
+    /** Size limit of an extended header. The xattrs of an inode take at most 256 KiB. */
     static final int HEADER_BYTES_MAX = 4 << 20;
 
     /** Other programs ignore the records with this key without a warning. */
@@ -31,7 +32,7 @@ final class PaxRecords {
     static final String SPARSE_SIZE = "GNU.sparse.realsize";
     static final String SPARSE_MAP = "GNU.sparse.map";
 
-    /** Data ranges of one sparse file: 24 MiB of heap. */
+    /** Maximum number of data ranges of one sparse file. This many take 24 MiB of heap. */
     static final int RANGES_MAX = 1_000_000;
 
     private static final int NS_DIGITS = 9;
@@ -39,7 +40,7 @@ final class PaxRecords {
 
     private PaxRecords() {}
 
-    /** The length at the beginning of a record counts its own digits. */
+    /** Appends one record. The length at the start of a record includes its own digits. */
     static void append(StringBuilder header, String key, String value) {
         int rest = key.length() + value.length() + " =\n".length();
         int length = rest + Integer.toString(rest + Integer.toString(rest).length()).length();
@@ -105,7 +106,10 @@ final class PaxRecords {
                 time.subtract(BigDecimal.valueOf(whole)).movePointRight(NS_DIGITS).longValue());
     }
 
-    /** A key has no equals sign. These are the escapes of GNU tar. */
+    /**
+     * Returns the record key for an xattr. A key cannot contain an equals sign, so the name is
+     * escaped as GNU tar does it.
+     */
     static String keyOf(Name xattr) {
         return XATTR + EntryPath.raw(xattr.bytes()).replace("%", "%25").replace("=", "%3D");
     }

@@ -1,8 +1,8 @@
 package org.keelfs.client.transfer;
 
-/** One line of progress that is written again and again. */
+/** A single line of progress output that is repeatedly overwritten. */
 public interface ProgressLine {
-    /** Whether anybody sees the line. */
+    /** Returns whether the line is visible to the user. */
     boolean isShown();
 
     /** Replaces the line. */

@@ -15,14 +15,18 @@ import org.keelfs.model.Attributes;
 import org.keelfs.model.FileType;
 
 /**
- * Removes the names of a directory that a whole export lacks, as {@code rsync --delete} does. Used
- * by one thread.
+ * Removes the entries of the target directory that a full export lacks, as {@code rsync --delete}
+ * does. It records every path of the stream during the import, and deletes all other paths at the
+ * end. Used by one thread.
  */
 final class Pruner {
     private final Volume tree;
     private final TransferReport report;
 
-    /** A hash of each path of the stream. A collision would only keep a name. */
+    /**
+     * A hash of each path in the stream. A collision would merely keep an entry that should be
+     * removed.
+     */
     private final LongStream.Builder kept = LongStream.builder();
 
     Pruner(Volume tree, TransferReport report) {
@@ -34,7 +38,10 @@ final class Pruner {
         return ByteBuffer.wrap(Sha256.begin().digest(EntryPath.bytes(path.raw()))).getLong();
     }
 
-    /** An entry is about to be written. A directory in the place of a file is emptied. */
+    /**
+     * Records an entry that is about to be written. If a directory occupies the path of a file, it
+     * is emptied.
+     */
     void onEntry(TreeEntry entry) {
         kept.add(hash(entry.path()));
         if (entry.type() != FileType.DIRECTORY && !entry.path().isTop()) {
@@ -49,7 +56,10 @@ final class Pruner {
         }
     }
 
-    /** The stream has ended. Older versions of its unreadable files stay. */
+    /**
+     * Removes the surplus entries after the stream has ended. Older versions of the files that the
+     * export could not read are kept.
+     */
     void prune(Set<EntryPath> unreadable, boolean force) {
         for (EntryPath path : unreadable) {
             if (!force && tree.find(path) == null) {

@@ -17,14 +17,14 @@ import org.keelfs.model.Name;
 import org.keelfs.namespace.RenameCommand;
 
 /**
- * Gives the files and directories that were renamed within a tree their old names, so they keep
- * their inode numbers. Destroys nothing. Used by one thread.
+ * Undoes the renames within a tree before it is restored, so that renamed files and directories
+ * keep their inode numbers. Never destroys anything. Used by one thread.
  */
 final class RenamesBack {
     private final Volume tree;
     private final SortedMap<EntryPath, InodeId> oldPaths = new TreeMap<>();
 
-    /** Where each of these inodes is now. */
+    /** The current location of each renamed inode. */
     private final Map<InodeId, PresentName> names = new HashMap<>();
 
     private record PresentName(InodeId parent, Name name) {}
@@ -58,9 +58,9 @@ final class RenamesBack {
     }
 
     /**
-     * Renames, from the top down.
+     * Renames the inodes back, from the top of the tree down.
      *
-     * @param directories gives the live directory at an old path, and makes it if need be
+     * @param directories returns the live directory at an old path, creating it if necessary
      */
     void run(Function<EntryPath, InodeId> directories) {
         oldPaths.forEach(
@@ -74,7 +74,7 @@ final class RenamesBack {
                                                         path.name()))));
     }
 
-    /** An inode in the way changes places with this one. */
+    /** Moves an inode to its old location. If another inode is there, the two are exchanged. */
     private void move(InodeId inode, PresentName to) {
         PresentName from = Objects.requireNonNull(names.get(inode));
         if (tree.find(from.parent(), from.name()) instanceof Attributes found
@@ -94,7 +94,10 @@ final class RenamesBack {
         }
     }
 
-    /** A file that cannot move comes back as a clone. */
+    /**
+     * Runs a step and ignores errors that affect only one file, because a file that cannot be moved
+     * is restored as a clone.
+     */
     private static void attempt(Runnable step) {
         try {
             step.run();

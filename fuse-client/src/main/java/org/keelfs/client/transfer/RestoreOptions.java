@@ -5,13 +5,13 @@ import org.keelfs.client.volume.EntryPath;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
 
 /**
- * The source and the target of a restore, and its rights to overwrite and remove.
+ * The source and target of a restore, and whether it may overwrite and remove files.
  *
- * @param path in the snapshot
- * @param to in the live volume
- * @param undo has the volume as it was before the restore; null without the right to make one, and
- *     if the target does not exist yet
- * @param force the caller lets files be overwritten without such a snapshot
+ * @param path the source path in the snapshot
+ * @param to the target path in the live volume
+ * @param undo a snapshot of the volume from before the restore; null if the caller has no
+ *     permission to create one, or if the target does not exist yet
+ * @param force whether files may be overwritten without such a snapshot
  */
 public record RestoreOptions(
         SnapshotValue from,
@@ -27,7 +27,7 @@ public record RestoreOptions(
         return undo != null || force;
     }
 
-    /** Whether names go that the snapshot lacks. */
+    /** Returns whether the restore removes entries that the snapshot lacks. */
     boolean removes() {
         return undo != null && isInPlace();
     }

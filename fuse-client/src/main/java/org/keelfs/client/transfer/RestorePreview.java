@@ -18,12 +18,13 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
 /**
- * Compares a tree of a snapshot with its target, name by name, and changes nothing. Used by one
- * thread.
+ * Shows what a restore would do, by comparing a tree in a snapshot with its target entry by entry.
+ * Changes nothing. Used by one thread.
  */
 public final class RestorePreview {
     /**
-     * What a restore does to a name. A file that is renamed back has one removal and one creation.
+     * What a restore does to a path. A file that is renamed back appears as one removal and one
+     * creation.
      */
     public enum Effect {
         CREATE,
@@ -39,12 +40,14 @@ public final class RestorePreview {
     private final Deque<Pair> unlisted = new ArrayDeque<>();
     private final BiConsumer<Effect, EntryPath> effects;
 
-    /** For each inode with several names, the inode that its first name has in the other tree. */
+    /**
+     * For each inode with several hard links, the inode found at its first path in the other tree.
+     */
     private final Map<InodeId, InodeId> counterparts = new HashMap<>();
 
     /**
-     * @param removes whether names go that the snapshot lacks
-     * @param effects gets the paths in the live volume
+     * @param removes whether the restore removes entries that the snapshot lacks
+     * @param effects receives each effect, with its path in the live volume
      */
     public RestorePreview(
             FileComparison comparison, boolean removes, BiConsumer<Effect, EntryPath> effects) {
@@ -54,7 +57,7 @@ public final class RestorePreview {
         this.effects = effects;
     }
 
-    /** Reports each entry that cannot be compared, and goes on. */
+    /** Compares the trees. An entry that cannot be compared is reported and skipped. */
     public void run(Attributes then, EntryPath to, TransferReport report) {
         visit(new Pair(then, tree.find(to), to));
         while (!unlisted.isEmpty()) {
@@ -109,8 +112,8 @@ public final class RestorePreview {
     }
 
     /**
-     * The mtime of a directory only repeats what its names tell. Bytes are read only if the chunks
-     * differ.
+     * Returns whether a restore would leave the entry unchanged. A directory's mtime is ignored
+     * because it only reflects changes to its entries. File data is read only if the chunks differ.
      */
     private boolean isSame(Attributes then, Attributes now) {
         if (then.isDirectory() && now.isDirectory()) {

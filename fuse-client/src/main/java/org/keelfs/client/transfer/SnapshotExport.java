@@ -21,8 +21,9 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
 /**
- * One export of a snapshot as a tar stream. A failure leaves the stream without its end mark. Used
- * by one thread.
+ * Exports a snapshot as a tar stream, either in full or as the changes since an older snapshot. A
+ * failure that aborts the export leaves the stream without its end-of-archive marker. Used by one
+ * thread.
  */
 public final class SnapshotExport {
 
@@ -37,7 +38,7 @@ public final class SnapshotExport {
     }
 
     /**
-     * @param workers makes the threads of one run, which closes them
+     * @param workers creates the thread pool for one run, which the run closes
      */
     public SnapshotExport(
             FileSystem files,
@@ -64,8 +65,8 @@ public final class SnapshotExport {
     }
 
     /**
-     * A name can be used again. The birth time of the root tells volumes apart, and its number
-     * their snapshots.
+     * Returns a unique id for a snapshot, because its name can be reused. The birth time of the
+     * root distinguishes volumes, and the root's inode number distinguishes their snapshots.
      */
     private String idOf(String snapshot) {
         Attributes root = rootOf(snapshot);
@@ -124,7 +125,8 @@ public final class SnapshotExport {
             tar.writeComments(header);
             entries.addTo(writer);
             writer.drain();
-            // The directories of a deleted snapshot must not pass as empty ones.
+            // If the snapshot was deleted during the export, its directories must not be mistaken
+            // for empty ones.
             FsException.require(
                     rootOf(name).inode().equals(tree.top()),
                     Errno.ESTALE,

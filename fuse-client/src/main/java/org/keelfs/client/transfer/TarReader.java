@@ -42,31 +42,33 @@ import org.keelfs.model.Name;
 import org.keelfs.namespace.Acl;
 
 /**
- * The entries of a tar stream in the formats ustar, pax and GNU, plain or compressed. A stream
- * without its end mark is an error. Used by one thread.
+ * Reads the entries of a tar stream in ustar, pax or GNU format, plain or compressed. A stream
+ * without its end-of-archive marker is an error. Used by one thread.
  */
 final class TarReader implements TreeSource {
     private static final int BLOCK = TarConstants.DEFAULT_RCDSIZE;
     private static final int BUFFER_BYTES = 64 << 10;
 
     /**
-     * A file up to this size waits in memory for a worker. An export reads it before its header,
-     * and so never pads it.
+     * A file up to this size is buffered in memory until a worker writes it. An export reads such a
+     * file before writing its header, and therefore never pads it.
      */
     static final int SMALL_BYTES = 256 << 10;
 
-    /** The place of the real size in the header of a sparse file in the format GNU. */
+    /** Offset of the real size in the GNU-format header of a sparse file. */
     private static final int REAL_SIZE_AT = 483;
 
     private static final byte VOLUME_LABEL = 'V';
 
-    /** A directory of {@code tar -g}. Its bytes list the names in it. */
+    /**
+     * Entry type of a directory written by {@code tar -g}. Its data lists the directory's entries.
+     */
     private static final byte DUMP_DIRECTORY = 'D';
 
-    /** The places of mode, uid, gid, devmajor and devminor in a header. Each has 8 bytes. */
+    /** Offsets of mode, uid, gid, devmajor and devminor in a header. Each field has 8 bytes. */
     private static final int[] OPTIONAL_NUMBERS_AT = {100, 108, 116, 329, 337};
 
-    /** The place of atime and ctime in the format GNU. Go 1.7 wrote a part of the path there. */
+    /** Offset of atime and ctime in a GNU-format header. Go 1.7 wrote part of the path there. */
     private static final int GNU_TIMES_AT = 345;
 
     private static final Set<String> COMPRESSIONS =
@@ -76,7 +78,10 @@ final class TarReader implements TreeSource {
                     CompressorStreamFactory.XZ,
                     CompressorStreamFactory.ZSTANDARD);
 
-    /** A stream chooses the size of its dictionary. {@code xz -9} needs 65 MiB. */
+    /**
+     * Memory limit for decompression, needed because the stream chooses its dictionary size. {@code
+     * xz -9} needs 65 MiB.
+     */
     private static final int DICTIONARY_KIB_MAX = 96 << 10;
 
     private static final ZipEncoding RAW =
@@ -93,10 +98,13 @@ final class TarReader implements TreeSource {
     /** The position of the next header. */
     private long nextHeader;
 
-    /** Only an export pads files. Each one begins with a comment. */
+    /**
+     * Whether the stream is a Keelfs export, which always begins with a comment. Only an export
+     * pads files.
+     */
     private boolean isExport;
 
-    /** For messages: the entry whose header was read last. */
+    /** Path of the entry whose header was read last, for error messages. */
     private @Nullable String lastPath;
 
     /**
@@ -108,7 +116,10 @@ final class TarReader implements TreeSource {
         this.comments = comments;
     }
 
-    /** A header wins: the name of a file may look like a magic number. */
+    /**
+     * Detects compression and wraps the stream accordingly. A valid tar header takes precedence,
+     * because a file name may look like a magic number.
+     */
     private static InputStream decompressed(BufferedInputStream in) throws IOException {
         in.mark(BLOCK);
         byte[] first = Arrays.copyOf(in.readNBytes(BLOCK), BLOCK);
@@ -123,7 +134,7 @@ final class TarReader implements TreeSource {
             return in;
         }
         try {
-            // The reader of the JDK accepts the padding of a tape behind gzip.
+            // The JDK's reader accepts tape padding after the gzip data.
             return new BufferedInputStream(
                     format.equals(CompressorStreamFactory.GZIP)
                             ? new GZIPInputStream(in, BUFFER_BYTES)
@@ -135,7 +146,7 @@ final class TarReader implements TreeSource {
         }
     }
 
-    /** For messages. */
+    /** Describes the current entry for an error message. */
     private String entryInMessage() {
         return lastPath == null
                 ? ""
@@ -203,7 +214,7 @@ final class TarReader implements TreeSource {
         }
     }
 
-    /** The library refuses some bytes that GNU tar ignores. */
+    /** Zeroes header fields whose contents GNU tar ignores but the library would reject. */
     private static void clearUnusedFields(byte[] block) {
         for (int at : OPTIONAL_NUMBERS_AT) {
             if (new String(block, at, TarConstants.UIDLEN, StandardCharsets.ISO_8859_1)
@@ -235,8 +246,8 @@ final class TarReader implements TreeSource {
     }
 
     /**
-     * The end mark has two blocks of zeros. Only zeros may follow: a second archive must not be
-     * dropped silently.
+     * Reads the rest of the end-of-archive marker, which is two blocks of zeros. Only zeros may
+     * follow, so that a second archive is not silently dropped.
      */
     private void readEnd() throws IOException {
         var rest = new byte[BUFFER_BYTES];
@@ -279,7 +290,10 @@ final class TarReader implements TreeSource {
         }
     }
 
-    /** The bytes of an entry begin here. */
+    /**
+     * Notes that an entry's data of the given size starts at the current position, and computes
+     * where the next header is.
+     */
     private void expect(long bytes) {
         if (bytes < 0 || bytes > Long.MAX_VALUE / 2) {
             throw new IllegalArgumentException("a bad size");
@@ -425,7 +439,10 @@ final class TarReader implements TreeSource {
                 atime == null ? null : PaxRecords.parseTime(atime));
     }
 
-    /** An ACL may come as an xattr and as text. The xattr wins, because it has numbers. */
+    /**
+     * Extracts the xattrs of an entry. If an ACL is present both as an xattr and as text, the xattr
+     * is used because it has numeric ids.
+     */
     private static SortedMap<Name, byte[]> xattrsOf(Map<String, String> records) {
         var xattrs = new TreeMap<Name, byte[]>();
         records.forEach(
@@ -448,8 +465,8 @@ final class TarReader implements TreeSource {
     // ---- contents ----
 
     /**
-     * The format GNU has the ranges of a sparse file in its header, and in blocks behind the
-     * header.
+     * Reads the ranges of a sparse file in GNU format, which stores them in the header and in
+     * blocks after it.
      */
     private List<DataRange> readGnuMap(TarArchiveEntry header) throws IOException {
         var parts =
@@ -559,7 +576,7 @@ final class TarReader implements TreeSource {
             }
         }
 
-        /** Looks ahead for the comment behind the entry. */
+        /** Returns whether the entry is followed by the comment that marks it as padded. */
         private boolean isPadded() throws IOException {
             var _ = read(nextHeader - position);
             in.mark(2 * BLOCK);

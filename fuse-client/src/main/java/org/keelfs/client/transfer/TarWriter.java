@@ -20,14 +20,16 @@ import org.keelfs.namespace.Acl;
 import org.keelfs.namespace.Xattrs;
 
 /**
- * Writes a tar stream in the format pax, with the extensions of GNU tar. Only {@link #finish}
- * writes the end mark. Used by one thread.
+ * Writes a tar stream in pax format, with the extensions of GNU tar. Only {@link #finish} writes
+ * the end-of-archive marker. Used by one thread.
  */
 final class TarWriter {
     private static final int BLOCK = TarConstants.DEFAULT_RCDSIZE;
     private static final int BUFFER_BYTES = 64 << 10;
 
-    /** A global header ends with the comment that passes this size. */
+    /**
+     * Once the comments of a global header reach this size, further comments go into a new header.
+     */
     private static final int COMMENTS_BYTES = 256 << 10;
 
     private final OutputStream buffered;
@@ -113,7 +115,10 @@ final class TarWriter {
         return header;
     }
 
-    /** The text for a field of the header. A longer text also gets a record. */
+    /**
+     * Returns text that fits a header field. Longer text is truncated, and stored in full in a pax
+     * record.
+     */
     private static String fitted(StringBuilder records, String key, String text) {
         if (text.length() < TarConstants.NAMELEN) {
             return text;
@@ -122,7 +127,10 @@ final class TarWriter {
         return cut(text);
     }
 
-    /** A slash at the end would make the entry a directory. */
+    /**
+     * Truncates text to fit a header field. The result ends in a tilde, because a trailing slash
+     * would make the entry a directory.
+     */
     private static String cut(String text) {
         return text.length() < TarConstants.NAMELEN
                 ? text

@@ -3,8 +3,8 @@ package org.keelfs.client.transfer;
 import org.keelfs.base.Errno;
 
 /**
- * Ends a whole export, import or restore. An {@link org.keelfs.base.FsException} may concern one
- * entry only.
+ * A failure that aborts a whole export, import or restore. In contrast, an {@link
+ * org.keelfs.base.FsException} may affect only one entry.
  */
 public final class TransferException extends RuntimeException {
     private static final long serialVersionUID = 1L;

@@ -14,14 +14,15 @@ import org.keelfs.client.volume.TreeWalk;
 import org.keelfs.report.Units;
 
 /**
- * Counts the entries of an export or import, shows the progress, and tells what is left out.
- * Guarded by itself.
+ * Tracks the outcome of an export or import: counts the entries, displays the progress, and reports
+ * the entries that are left out. It also decides whether an error affects only one entry or must
+ * abort the command. Guarded by its own monitor.
  */
 public final class TransferReport {
     private static final long REDRAW_NS = 200_000_000;
     private static final int COUNT_STEP = 1_000;
 
-    /** These errors concern one entry. All others would hit the next entries too. */
+    /** Errors that affect only one entry. Any other error would also hit the following entries. */
     private static final Set<Errno> OF_ONE_ENTRY =
             EnumSet.of(
                     Errno.EACCES,
@@ -41,8 +42,8 @@ public final class TransferReport {
                     Errno.EOPNOTSUPP);
 
     /**
-     * EIO concerns one file, unless nothing else has worked for this long. Each further file would
-     * wait for its timeout.
+     * EIO is treated as the failure of one file, unless nothing has succeeded for this long. The
+     * command is then aborted, because each further file would wait for its own timeout.
      */
     private static final long OUTAGE_NS = TimeUnit.MINUTES.toNanos(3);
 
@@ -56,12 +57,12 @@ public final class TransferReport {
     private long progressNs = startNs;
 
     /**
-     * Failures with EIO count twice against the entries since then: a failed entry may count as
-     * copied too.
+     * Balance of EIO failures against the entries copied since. Each failure counts twice, because
+     * a failed entry may also be counted as copied.
      */
     private int unreadable;
 
-    /** 0: unknown. */
+    /** Total number of entries, or 0 if it is unknown. */
     private long totalEntries;
 
     /**
@@ -77,7 +78,7 @@ public final class TransferReport {
         return OF_ONE_ENTRY.contains(failure.errno());
     }
 
-    /** The same failure with the path in its message. */
+    /** Returns a copy of a failure with the path prepended to its message. */
     public static FsException at(Object path, FsException failure) {
         return new FsException(failure.errno(), path + ": " + reason(failure), failure);
     }
@@ -116,7 +117,7 @@ public final class TransferReport {
         warn(path + ": a socket is skipped");
     }
 
-    /** Reports the failure of one entry. Throws a failure that must end the command. */
+    /** Reports the failure of one entry, or throws it if it must abort the command. */
     void onFailure(Object path, FsException failure) {
         if (failure.errno() == Errno.EIO ? isOutage() : !isOfOneEntry(failure)) {
             throw at(path, failure);
@@ -138,7 +139,7 @@ public final class TransferReport {
         }
     }
 
-    /** Counts a tree for the progress bar, if anybody sees it. */
+    /** Counts the entries of a tree for the progress bar, if the bar is visible. */
     void count(TreeWalk walk) {
         long count = 0;
         while (line.isShown() && walk.next() != null) {

@@ -9,14 +9,14 @@ import org.keelfs.model.FileType;
 import org.keelfs.model.Name;
 
 /**
- * One name of a tree, with what export and import carry of its inode.
+ * One directory entry of a tree, with the inode data that export and import transfer.
  *
  * @param rdev as in {@link org.keelfs.model.Attributes}
- * @param size of a regular file
- * @param target of a symbolic link, one char for each byte
- * @param linkTo an earlier path of the same inode; the entry then has no bytes. A link to the
- *     entry's own path changes only the attributes of an existing file
- * @param xattrs including the ACLs, in the form of Linux
+ * @param size the size of a regular file
+ * @param target the target of a symbolic link, with one char per byte
+ * @param linkTo an earlier path of the same inode (a hard link); the entry then has no data. A link
+ *     to the entry's own path changes only the attributes of an existing file
+ * @param xattrs including the ACLs, in the Linux format
  */
 record TreeEntry(
         EntryPath path,

@@ -24,7 +24,9 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.VolumeRole;
 
 /**
- * One import of a tar stream or a local directory into a directory of a volume. Used by one thread.
+ * Imports a tar stream or a local directory into a directory of a volume. If the stream is a Keelfs
+ * export, the target is maintained as a {@link Mirror} of the exported snapshot, so that later
+ * incremental exports can be applied to it. Used by one thread.
  */
 public final class TreeImport {
     private final Volume volume;
@@ -34,9 +36,9 @@ public final class TreeImport {
     private final Supplier<ExecutorService> workers;
 
     /**
-     * @param to a directory of the volume, which is made if need be
+     * @param to a directory of the volume, which is created if necessary
      * @param sync makes all changes durable, or throws
-     * @param workers makes the threads of one run, which closes them
+     * @param workers creates the thread pool for one run, which the run closes
      */
     public TreeImport(
             FileSystem files,
@@ -63,13 +65,14 @@ public final class TreeImport {
     }
 
     /**
-     * @param force applies the stream also to a directory in another state
-     * @param deletes removes the names that a whole export lacks
+     * @param force whether to apply the stream even if the directory is not in the expected state
+     * @param deletes whether to remove the entries that a full export lacks
      */
     public void fromStream(InputStream in, boolean force, boolean deletes) throws IOException {
         var header = new ExportHeader();
         var source = new TarReader(in, report, header::onComment);
-        // The header is complete when the first entry has come. Nothing changes before.
+        // The header is complete once the first entry has been read. Nothing is changed before
+        // that.
         Sourced first = source.next();
         String snapshot = header.snapshot();
         String since = header.since();
@@ -92,8 +95,8 @@ public final class TreeImport {
             if (since != null && !mirror.loadMissing() && mirror.isAt(snapshot)) {
                 report.warn("the directory has these changes already");
                 in.transferTo(OutputStream.nullOutputStream());
-                // The first entry is the top directory. The last run may have ended before it set
-                // its mode back.
+                // The first entry is the top directory. The previous run may have stopped before
+                // restoring its mode.
                 copy(first, () -> null, tree, SourceKind.EXPORT);
                 return;
             }
@@ -126,7 +129,10 @@ public final class TreeImport {
         }
     }
 
-    /** A name that is left out of the stream may still exist in the source. */
+    /**
+     * Copies the entries and then deletes all others. Nothing is deleted after an incomplete
+     * transfer, because a path that was left out may still exist in the source.
+     */
     private void copyAndPrune(
             @Nullable Sourced first,
             TreeSource source,
@@ -164,7 +170,8 @@ public final class TreeImport {
     }
 
     /**
-     * Two imports must not move the same names. The lock of a killed import ends with its session.
+     * Locks the target directory, so that two imports do not move the same entries. The lock of a
+     * killed import is released when its session ends.
      */
     private void lock(Volume tree, long handle) {
         var lock =
@@ -186,9 +193,10 @@ public final class TreeImport {
     }
 
     /**
-     * The entries in front of the damage of a stream are imported.
+     * Copies the entries. If the stream is damaged, the entries before the damage are still
+     * imported.
      *
-     * @param atEnd runs after all files of a sound stream, before the directories get their
+     * @param atEnd runs after all files of an undamaged stream, before the directories get their
      *     attributes
      */
     private void copy(

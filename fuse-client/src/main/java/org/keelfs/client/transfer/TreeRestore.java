@@ -25,8 +25,9 @@ import org.keelfs.namespace.Modes;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
 
 /**
- * One restore of a file or a tree (DESIGN, "Snapshots"). One thread walks the directories, and
- * workers restore the files. Never follows a symbolic link.
+ * Restores a file or a directory tree from a snapshot into the live volume (DESIGN, "Snapshots").
+ * One thread walks the directories while worker threads restore the files. Files with several hard
+ * links, and the attributes of directories, are restored last. Never follows a symbolic link.
  */
 public final class TreeRestore implements AutoCloseable {
 
@@ -44,12 +45,15 @@ public final class TreeRestore implements AutoCloseable {
     private final Deque<DirectoryPair> unlisted = new ArrayDeque<>();
 
     /**
-     * Each new name changes the mtime of its directory, so directories get their attributes at the
-     * end.
+     * Directories that get their attributes at the end, because each new entry changes the
+     * directory's mtime.
      */
     private final Map<InodeId, DirectoryPair> directories = new LinkedHashMap<>();
 
-    /** The old files with several names. They come last, when all their names are known. */
+    /**
+     * Snapshot files with several hard links. They are restored last, when all their paths are
+     * known.
+     */
     private final Map<InodeId, List<LiveName>> links = new LinkedHashMap<>();
 
     private long removed;
@@ -75,7 +79,10 @@ public final class TreeRestore implements AutoCloseable {
         this.files = new FileRestore(client, live, order, report);
     }
 
-    /** Reports each entry that is left out. Throws what must end the restore. */
+    /**
+     * Runs the restore. Reports each entry that is left out, and throws on a failure that must
+     * abort the restore.
+     */
     public void run() {
         Attributes top = old.get(order.path());
         EntryPath to = order.to();
@@ -128,7 +135,10 @@ public final class TreeRestore implements AutoCloseable {
         renames.run(this::directoryAt);
     }
 
-    /** The live directory at an old path. Missing ones get the rights of then. */
+    /**
+     * Returns the live directory at a path of the snapshot. Missing directories are created with
+     * the permissions that they had in the snapshot.
+     */
     private InodeId directoryAt(EntryPath path) {
         InodeId at = InodeId.ROOT;
         for (EntryPath step : path.steps()) {
@@ -145,7 +155,10 @@ public final class TreeRestore implements AutoCloseable {
         return at;
     }
 
-    /** The attributes come at once too: a repetition without --force leaves the directory alone. */
+    /**
+     * Creates a directory and sets its attributes immediately, because a repeated restore without
+     * --force leaves an existing directory unchanged.
+     */
     private InodeId makeDirectory(Attributes then, LiveName name) {
         InodeId made =
                 live.files()
@@ -236,7 +249,7 @@ public final class TreeRestore implements AutoCloseable {
         live.list(directory).forEachRemaining(action);
     }
 
-    /** Removes a file or a tree, as far as the snapshot for the undo has it. */
+    /** Removes a file or a tree, but only those parts that the undo snapshot contains. */
     private void remove(LiveName top) {
         var open = new ArrayDeque<>(List.of(top));
         var emptied = new ArrayDeque<LiveName>();
@@ -278,7 +291,10 @@ public final class TreeRestore implements AutoCloseable {
         return removed;
     }
 
-    /** A name that still has the inode comes first. */
+    /**
+     * Restores a file with several hard links, starting with a path that still refers to the
+     * original inode if there is one.
+     */
     private void restoreLinks(Attributes then, List<LiveName> names) {
         LiveName first =
                 names.stream()
@@ -302,7 +318,10 @@ public final class TreeRestore implements AutoCloseable {
         }
     }
 
-    /** The directories of a deleted snapshot must not pass as empty ones. */
+    /**
+     * Throws if a snapshot that the restore uses has been deleted, so that its directories are not
+     * mistaken for empty ones.
+     */
     private void requireSnapshots() {
         List<Integer> living =
                 client.snapshots().list(false).getSnapshotsList().stream()
@@ -335,7 +354,7 @@ public final class TreeRestore implements AutoCloseable {
         }
     }
 
-    /** Waits for the files that are begun. */
+    /** Waits for the files whose restore has already started. */
     @Override
     public void close() {
         pending.forEach(work -> work.cancel(false));

@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
 /** The entries of a tree that is imported. Used by one thread. */
 interface TreeSource {
     /**
-     * Takes the bytes of a file, in ascending order and without the holes. The buffer is valid
+     * Receives the data of a file in ascending order, without the holes. The buffer is valid only
      * during the call.
      */
     interface ByteSink {
@@ -21,8 +21,8 @@ interface TreeSource {
         void copyTo(ByteSink sink) throws IOException;
 
         /**
-         * Whether the copy must end before the next entry is read. Otherwise any thread may copy
-         * later.
+         * Returns whether the copy must finish before the next entry is read. If not, any thread
+         * may copy the contents later.
          */
         default boolean isInStream() {
             return false;
@@ -33,8 +33,8 @@ interface TreeSource {
     }
 
     /**
-     * The end of contents that an export has filled with zeros. The export names the file at its
-     * end.
+     * Thrown at the end of contents that an export has padded with zeros. The export lists the file
+     * at the end of its stream.
      */
     final class PaddedException extends IOException {
         private static final long serialVersionUID = 1L;
@@ -43,7 +43,7 @@ interface TreeSource {
     /** An entry and its contents, which the receiver closes. */
     record Sourced(TreeEntry entry, Contents contents) {}
 
-    /** A part of a file that is no hole. */
+    /** A range of a file that holds data, as opposed to a hole. */
     record DataRange(long offset, long length) {
         /** Bytes of one read or write. */
         static final int BLOCK_BYTES = 1 << 20;

@@ -31,15 +31,19 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
 /**
- * Writes entries into a tree of a volume. One thread calls this class, and makes all names in the
- * order of the entries. Workers fill the files meanwhile.
+ * Writes imported entries into a directory tree of a volume. A single thread calls this class and
+ * creates all directory entries in source order, while worker threads write the files' data in
+ * parallel.
  *
- * <p>An existing file is replaced by a rename when the new one is complete. The temporary name
- * follows from the final one, so the next run removes what an interrupted run has left.
+ * <p>An existing file is replaced by a rename once the new one is complete. The temporary name is
+ * derived from the final one, so that the next run removes what an interrupted run left behind.
  */
 final class TreeWriter implements AutoCloseable {
 
-    /** Files that wait for a worker, each with at most 256 KiB or a descriptor. */
+    /**
+     * Maximum number of files waiting for a worker. Each holds at most 256 KiB or a file
+     * descriptor.
+     */
     private static final int WAITING_MAX = 128;
 
     private static final ByteBuffer ZEROS =
@@ -47,10 +51,16 @@ final class TreeWriter implements AutoCloseable {
 
     /** Where the entries come from. */
     enum SourceKind {
-        /** A file with the same size and mtime counts as copied, as with rsync(1). */
+        /**
+         * A local directory. As with rsync(1), a file with the same size and mtime is considered
+         * already copied.
+         */
         DIRECTORY,
         TAR,
-        /** The top directory loses the xattrs that the source lacks, like all other directories. */
+        /**
+         * A Keelfs export. The top directory loses the xattrs that the source lacks, like all other
+         * directories.
+         */
         EXPORT
     }
 
@@ -66,15 +76,18 @@ final class TreeWriter implements AutoCloseable {
     private final SequencedMap<EntryPath, CompletableFuture<Void>> pending = new LinkedHashMap<>();
 
     /**
-     * Each new name changes the mtime of its directory, so directories get their attributes at the
-     * end.
+     * Directories that get their attributes at the end, because each new entry changes the
+     * directory's mtime.
      */
     private final Map<InodeId, TreeEntry> directories = new LinkedHashMap<>();
 
     private EntryPath lastPath = EntryPath.TOP;
     private InodeId lastDirectory;
 
-    /** A name that is being made. */
+    /**
+     * A directory entry being created: its final name, and the possibly temporary name under which
+     * it is created.
+     */
     private record Spot(InodeId parent, Name name, Name madeAs) {}
 
     private interface EntryStep {
@@ -92,7 +105,10 @@ final class TreeWriter implements AutoCloseable {
         this.lastDirectory = tree.top();
     }
 
-    /** Reports an entry that is refused. Throws what must end the import. */
+    /**
+     * Writes one entry. Reports an entry that is refused, and throws on a failure that must abort
+     * the import.
+     */
     void write(Sourced sourced) {
         TreeEntry entry = sourced.entry();
         EntryStep rest = () -> {};
@@ -150,7 +166,7 @@ final class TreeWriter implements AutoCloseable {
         }
     }
 
-    /** Makes the name. Returns the rest of the work. */
+    /** Creates the directory entry, and returns the remaining work. */
     private EntryStep begin(TreeEntry entry, Contents contents) {
         EntryPath path = entry.path();
         if (entry.type() == FileType.DIRECTORY) {
@@ -162,7 +178,7 @@ final class TreeWriter implements AutoCloseable {
         InodeId parent = parentOf(path);
         Attributes old = tree.find(parent, path.name());
         if (old != null && linked != null && old.inode().equals(linked.inode())) {
-            // Other programs write a link to itself for a file that they meet twice.
+            // Other tar programs write a hard link to itself for a file that they encounter twice.
             return kind == SourceKind.EXPORT && path.equals(entry.linkTo())
                     ? () -> attributes.apply(entry, old.inode(), false)
                     : () -> {};
@@ -204,8 +220,8 @@ final class TreeWriter implements AutoCloseable {
     }
 
     /**
-     * The size of a file never covers bytes that are not stored. So an interrupted copy has another
-     * size.
+     * Returns whether an earlier run has already copied the file. A file's size never covers data
+     * that is not stored, so an interrupted copy has a different size.
      */
     private boolean isCopied(TreeEntry entry, Attributes old) {
         return kind == SourceKind.DIRECTORY
@@ -247,7 +263,10 @@ final class TreeWriter implements AutoCloseable {
         return files.makeDirectory(call, parent, path.name(), 0700).attributes().inode();
     }
 
-    /** Chooses a free name for a new inode. An empty directory makes way. */
+    /**
+     * Chooses a free name under which to create a new inode. An empty directory at the final name
+     * is removed.
+     */
     private Spot clear(InodeId parent, Name name, @Nullable Attributes old) {
         if (old == null) {
             return new Spot(parent, name, name);
@@ -269,8 +288,8 @@ final class TreeWriter implements AutoCloseable {
     }
 
     /**
-     * Completes a new inode and gives it its final name. After a failure the old file stays, and
-     * the new one goes.
+     * Completes a new inode and gives it its final name. After a failure the old file is kept and
+     * the new one is removed.
      */
     private void complete(Spot spot, EntryStep step) throws IOException {
         try {
@@ -288,7 +307,7 @@ final class TreeWriter implements AutoCloseable {
         }
     }
 
-    /** Leaves out blocks of zeros. */
+    /** Writes a file's data and attributes, skipping blocks of zeros. */
     private void fill(TreeEntry entry, Contents contents, Created created) throws IOException {
         InodeId inode = created.entry().attributes().inode();
         long handle = created.opened().handle();
@@ -330,7 +349,10 @@ final class TreeWriter implements AutoCloseable {
         awaitFiles();
     }
 
-    /** The top directory existed before. It may belong to another user, and may have pack rules. */
+    /**
+     * Applies a directory's attributes. The top directory is special because it existed before: it
+     * may belong to another user, and may have erasure-coding (pack) rules.
+     */
     private void finishDirectory(TreeEntry entry, InodeId inode) {
         boolean isTop = entry.path().isTop();
         try {

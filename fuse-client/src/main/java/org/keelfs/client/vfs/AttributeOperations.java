@@ -36,14 +36,21 @@ import org.keelfs.namespace.SetAttributesCommand;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** setattr: commands change modes, owners and times. A new size also needs the WRITE lease. */
+/**
+ * Implements getattr and setattr. Modes, owners and timestamps are changed by metadata commands. A
+ * change of size also needs the WRITE lease, because it must be coordinated with dirty data, the
+ * kernel's page cache and the data on the storage nodes.
+ */
 final class AttributeOperations {
     private static final Logger LOG = LoggerFactory.getLogger(AttributeOperations.class);
 
     /** Unit of allocated space, bytes. */
     private static final int SECTOR = 4096;
 
-    /** Chunks whose sectors are counted: each one costs a round trip to the nodes. */
+    /**
+     * Largest file, in chunks, whose allocated sectors are counted. Each chunk costs a round trip
+     * to the nodes.
+     */
     private static final int COUNTED_CHUNKS_MAX = 64;
 
     private final FileWriters writers;
@@ -90,7 +97,7 @@ final class AttributeOperations {
         this.truncateBarrier = new TruncateBarrier(leases.deadlines());
     }
 
-    /** Attributes for the answer to GETATTR. See {@link KernelAttributes#forReply}. */
+    /** Returns the attributes for the reply to GETATTR. See {@link KernelAttributes#forReply}. */
     Attributes get(Call call, InodeId inode, boolean forSize) {
         return states.ifPresent(inode) instanceof FileState state && state.handles.isOpen()
                 ? state.inKernel.forReply(
@@ -148,9 +155,9 @@ final class AttributeOperations {
     }
 
     /**
-     * The kernel writes no mapped page back during a truncation (fuse_set_nowrite in
-     * fs/fuse/dir.c), and a recall waits for these pages. A program may map the file while the
-     * truncation waits for the lease.
+     * Returns whether this truncation could block a lease recall. The kernel does not write back
+     * mapped pages during a truncation (fuse_set_nowrite in fs/fuse/dir.c), and a recall waits for
+     * those pages. An application may map the file while the truncation is waiting for the lease.
      */
     private boolean holdsUpRecall(InodeId inode) {
         FileState state = states.ifPresent(inode);
@@ -158,10 +165,10 @@ final class AttributeOperations {
     }
 
     /**
-     * Another mount may have shortened the file, and the kernel keeps its old size until this
-     * truncation ends. So a short READ must wait even if it gets the lease first. That is safe for
-     * a file that is open for writing: both then need the same WRITE lease, and both are served
-     * during its recall.
+     * Makes short READs wait for this truncation, even if they get the lease first. Another mount
+     * may have shortened the file, and the kernel keeps its old size until this truncation
+     * completes. Waiting is safe for a file that is open for writing, because both calls then need
+     * the same WRITE lease, and both are served during its recall.
      */
     private void announceTruncation(InodeId inode) {
         if (states.ifPresent(inode) instanceof FileState state
@@ -199,8 +206,8 @@ final class AttributeOperations {
     }
 
     /**
-     * Makes a file longer here, like a write beyond its end. Returns false when the server or the
-     * nodes have something to do for the new size.
+     * Extends a file locally, like a write beyond its end. Returns false if the new size requires
+     * work by the server or the nodes.
      */
     private boolean grow(FileState state, long size, AttributeChange change) {
         OwnedFile file = state.owned();
@@ -213,9 +220,10 @@ final class AttributeOperations {
     }
 
     /**
-     * chown(2) without an owner and a group arrives as an empty change. On a local disk this call
-     * clears setuid and setgid of a file. The kernel sends the same before a WRITE of a user who
-     * may not keep these bits; the WRITE itself then clears them.
+     * Handles an empty change, which is how chown(2) without an owner and a group arrives. On a
+     * local disk that call clears a file's setuid and setgid bits. The kernel also sends an empty
+     * change before a WRITE by a user who may not keep these bits; in that case the WRITE itself
+     * clears them.
      */
     private Attributes setNothing(Call call, InodeId inode) {
         Attributes now = reader.attributes(call, inode);
@@ -242,7 +250,8 @@ final class AttributeOperations {
     }
 
     /**
-     * Without WRITE the command may wait for other mounts, so the file's lock is free meanwhile.
+     * Changes attributes other than the size. Without the WRITE lease the command may wait for
+     * other mounts, so the file's lock is released first.
      *
      * @param needsServer see {@link Reservation#needsServer}
      */
@@ -260,7 +269,7 @@ final class AttributeOperations {
                 return submitOwned(call, state, change, isChown);
             }
             if (change.atimeNs() != null) {
-                state.dropAccess(); // Otherwise an earlier read could overtake the command.
+                state.dropAccess(); // Or an earlier read's atime could overtake the command.
             }
         }
         IssuedCommand set = command(call, inode, change).checkingQuota(isChown);
@@ -269,7 +278,10 @@ final class AttributeOperations {
         }
     }
 
-    /** The access time of an earlier read must reach the server before one that a program sets. */
+    /**
+     * Locks the file's state. If the change sets the access time, first waits for an access time in
+     * flight from an earlier read, which must reach the server first.
+     */
     private FileState lockBehindAccessTime(Call call, InodeId inode, AttributeChange change) {
         while (true) {
             FileState state = access.lock(call, inode);
@@ -293,7 +305,9 @@ final class AttributeOperations {
         writeBacks.sendBeforeResize(state, size);
     }
 
-    /** Truncates a file in open(O_TRUNC). The caller has locked the state and uses the lease. */
+    /**
+     * Truncates a file for open(O_TRUNC). The caller has locked the state and is using the lease.
+     */
     void truncateLocked(Call call, FileState state) {
         writers.beforeWrite(call, state);
         var change =
@@ -316,7 +330,7 @@ final class AttributeOperations {
         return submitOwned(call, state, change, checksQuota);
     }
 
-    /** Null when the server must decide. */
+    /** Tries to apply a change locally. Returns null if the server must decide. */
     private @Nullable Attributes tryApply(Call call, FileState state, AttributeChange change) {
         Long size = change.size();
         boolean mayDecide = size == null || (size == 0 && mayEmptyHere(state));
@@ -328,7 +342,10 @@ final class AttributeOperations {
         }
     }
 
-    /** Waits for the server with the lock. Under WRITE the command passes all others. */
+    /**
+     * Submits a change and waits for the server while holding the file's lock. Under the WRITE
+     * lease the command takes precedence over all others.
+     */
     private Attributes submitOwned(
             Call call, FileState state, AttributeChange change, boolean checksQuota) {
         try (InodeAccess.Section _ = change.size() == null ? null : access.resize(state);
@@ -338,10 +355,10 @@ final class AttributeOperations {
     }
 
     /**
-     * Whether the server has nothing to decide when the file is truncated to nothing. A chunk that
-     * an evicted session could still write needs a fence first (R11). Each writer raises the trim
-     * bound of a chunk that the file does not fill. So without a bound the last writer has left in
-     * order, or is this mount.
+     * Returns whether the file can be truncated to zero without a decision by the server. A chunk
+     * that an evicted session could still write must be fenced first (R11). Every writer raises the
+     * trim bound of a chunk that the file does not fill, so if there is no bound, the last writer
+     * has either finished cleanly or is this mount.
      */
     private boolean mayEmptyHere(FileState state) {
         OwnedFile file = state.owned();
@@ -413,7 +430,7 @@ final class AttributeOperations {
     }
 
     /**
-     * Applies a change of the server to a file that this mount owns.
+     * Updates the local state of a file under this mount's WRITE lease after an attribute change.
      *
      * @param flushesBefore {@link org.keelfs.client.data.FileData#writeBacks} before the change
      */
@@ -449,8 +466,8 @@ final class AttributeOperations {
     }
 
     /**
-     * Returns whether no old bytes are left behind the new end. A failure is no failure of the
-     * call: the server has truncated the file.
+     * Truncates the file's data, and returns whether no old bytes remain beyond the new end. A
+     * failure here does not fail the call, because the server has already truncated the file.
      */
     private boolean truncateBytes(InodeId inode, long old, long size, int flushesBefore) {
         try {
@@ -463,15 +480,16 @@ final class AttributeOperations {
     }
 
     /**
-     * Frees the last chunk behind the new end, because the server drops whole chunks only. When the
-     * nodes do not answer, the next extension does this.
+     * Frees the part of the last chunk beyond the new end, because the server drops only whole
+     * chunks. If the nodes do not respond, the next extension of the file does this.
      */
     private void freeBehind(
             Call call, InodeId inode, OwnedFile file, long knownSectors, boolean sparse) {
         long size = file.size();
         try {
             if (file.trimBound() > size) {
-                // Zeros in the last sector take space, so on full nodes they wait too.
+                // Zeroing the rest of the last sector needs space, so it is also deferred if the
+                // nodes are full.
                 long from =
                         size % SECTOR != 0 && freeSpace.isShort(call)
                                 ? Math.ceilDiv(size, SECTOR) * SECTOR

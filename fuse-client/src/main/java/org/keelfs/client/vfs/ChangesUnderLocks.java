@@ -15,16 +15,19 @@ import org.keelfs.namespace.Replay;
 import org.keelfs.namespace.WriteBackCommand;
 
 /**
- * Finds the changes that a job has made under a lock, in the write buffer and in the command queue.
+ * Finds the changes that a job has made while holding a file lock, in the write buffer and in the
+ * command queue, so that they can be stored before the lock is released, or discarded if it is
+ * lost.
  */
 record ChangesUnderLocks(VfsParts parts, WriteBacks writeBacks, Jobs jobs, LostChanges lost)
         implements LockedChanges {
-    /** Small files whose layouts one call asks for. */
+    /** Maximum number of small files whose layouts are requested in one call. */
     private static final int TOGETHER_MAX = 512;
 
     @Override
     public List<InodeId> unsaved(ReleasedLock lock) {
-        // A size moves from its file into the queue, so the files are examined first.
+        // A pending size moves from its file into the command queue, so the files must be examined
+        // first.
         Set<InodeId> written = Set.copyOf(writtenUnder(lock));
         List<InodeId> dirty = written.stream().filter(parts.writers()::hasUnsentData).toList();
         Stream<InodeId> queued =

@@ -14,7 +14,10 @@ import org.keelfs.client.inode.UnlinkGrace;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.model.InodeId;
 
-/** close(2) of files. */
+/**
+ * Implements close(2) for files: the flush that reports write-back errors, and the release of the
+ * handle.
+ */
 final class CloseOperations {
     private final Leases leases;
     private final FileData data;
@@ -42,9 +45,10 @@ final class CloseOperations {
     }
 
     /**
-     * close(2): reports lost bytes, and a write-back that fails at the moment. Waits for write-back
-     * only when space is short, or with the option sync_close. The errors stay for fsync(2): a
-     * child process closes inherited descriptors at its end, and ignores the answer.
+     * Handles close(2) by reporting lost writes and a write-back that is currently failing. Waits
+     * for write-back only if space is short or the option sync_close is set. The errors remain for
+     * fsync(2) to report, because a child process closes its inherited descriptors when it exits
+     * and ignores the result.
      */
     void flush(Call call, InodeId inode, long handle) {
         FileHandle open = handles.file(handle);
@@ -64,7 +68,10 @@ final class CloseOperations {
         }
     }
 
-    /** Returns why the bytes of the file cannot be stored at the moment, or null. */
+    /**
+     * Writes back the file's dirty data if space is short. Returns the reason why the data cannot
+     * currently be stored, or null.
+     */
     private @Nullable FsException storeIfSpaceIsShort(Call call, InodeId inode) {
         Errno failure = data.failure(inode);
         if (failure != null && failure != Errno.ENOSPC) {
@@ -92,7 +99,7 @@ final class CloseOperations {
             call.beforeWait(WaitRank.FILE);
         }
         boolean unpin;
-        // No program waits for this call. A failure would leave the file open for ever.
+        // No application waits for this call, and a failure would leave the file open forever.
         try (FileState state = free != null ? free : access.lock(inode)) {
             if (state.handles.isPinned()) {
                 call.beforeWait(WaitRank.SERVER);

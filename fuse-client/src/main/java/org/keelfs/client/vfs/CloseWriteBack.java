@@ -17,20 +17,30 @@ import org.keelfs.model.InodeId;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The write-back that close(2) causes. Thread-safe. */
+/**
+ * Starts the write-back that close(2) triggers. With the option sync_close, the call waits for it.
+ * Otherwise it runs in the background, and only for files that were shortened or that another mount
+ * is expected to read. Thread-safe.
+ */
 final class CloseWriteBack {
     private static final Logger LOG = LoggerFactory.getLogger(CloseWriteBack.class);
 
-    /** The nodes of a file that takes longer may be silent. The next files do not wait for it. */
+    /**
+     * How long the next batch waits for the current one. If a file takes longer, its nodes may be
+     * unreachable.
+     */
     private static final long BATCH_MS = 1_000;
 
     /**
-     * Pause after a batch. Without it a loop over many files costs several calls for every few
-     * files.
+     * Pause after a batch while an application is looping over many files. Without it, every few
+     * files would cost several requests.
      */
     private static final long PAUSE_MS = 500;
 
-    /** So many closes, each within {@link #PAUSE_MS} of the last, are such a loop. */
+    /**
+     * Number of closes, each within {@link #PAUSE_MS} of the previous one, that indicates a loop
+     * over many files.
+     */
     private static final int LOOP_CLOSES = 8;
 
     private final AtomicInteger closesInRow = new AtomicInteger();
@@ -53,9 +63,10 @@ final class CloseWriteBack {
     }
 
     /**
-     * A writable handle is closed. A file that has lost its old contents begins its write-back, as
-     * on ext4 (auto_da_alloc in ext4(5)). So does a small file that another mount will probably
-     * look up: its layout then comes while that lookup is on its way.
+     * Called when a writable handle is closed. Starts write-back for a file whose old contents were
+     * truncated, as ext4 does (auto_da_alloc in ext4(5)). Also starts it for a small file that
+     * another mount will probably look up, so that its layout arrives while that lookup is in
+     * flight.
      */
     void onClose(Call call, InodeId inode) {
         if (waits) {
@@ -85,7 +96,10 @@ final class CloseWriteBack {
         }
     }
 
-    /** Files that are closed during one batch share the round trips of the next. */
+    /**
+     * Starts a batch unless one is running. Files that are closed during one batch share the round
+     * trips of the next.
+     */
     private void start() {
         if (!due.isEmpty() && running.compareAndSet(false, true)) {
             var _ =

@@ -7,8 +7,8 @@ import org.keelfs.model.InodeId;
 import org.keelfs.wire.proto.MetadataProto.ConflictsValue;
 
 /**
- * The files of which this mount has lately lost unsent changes or locks, for {@code keelfs status}.
- * Thread-safe.
+ * Records the files for which this mount has recently lost pending changes or locks, so that {@code
+ * keelfs status} can show them. Thread-safe.
  */
 public final class Conflicts {
     /** Conflicts are reported for this long after the last one. */
@@ -33,7 +33,7 @@ public final class Conflicts {
     }
 
     /**
-     * @param paths names an inode for the metadata server
+     * @param paths returns the name of an inode for the report to the metadata server
      */
     public synchronized ConflictsValue report(Function<InodeId, String> paths) {
         if (System.currentTimeMillis() - lastMs > REPORTED_MS) {

@@ -36,23 +36,30 @@ import org.keelfs.namespace.Modes;
 import org.keelfs.namespace.SetSharedCommand;
 
 /**
- * copy_file_range(2): copies whole chunks by reference (decision 0070), and the rest through this
- * mount. One call may copy less than asked, so it does only one of the two.
+ * Implements copy_file_range(2) and file clones. Whole chunks are copied by reference (decision
+ * 0070), and everything else is read and written through this mount. Because one call may copy less
+ * than requested, it uses only one of the two methods.
  */
 final class CopyOperations {
     /** Bytes of one read and write. */
     private static final int COPY_BYTES = 1 << 20;
 
     /**
-     * A last chunk that is not full is cloned alone only from this size on. Below it, the clone and
-     * the delay of the first write after it cost as much as a copy.
+     * Minimum size at which a partial last chunk is cloned on its own. Below it, the clone and the
+     * delay of the first write after it cost as much as a copy.
      */
     private static final long TAIL_BYTES_MIN = 16 << 20;
 
-    /** Attempts to clone while other local programs write. Then the bytes are copied. */
+    /**
+     * Number of attempts to clone while other local applications are writing. After that the data
+     * is copied.
+     */
     private static final int ATTEMPTS_MAX = 3;
 
-    /** Attempts to clone a whole file while chunks are healed, and the pause between them. */
+    /**
+     * Number of attempts to clone a whole file while its chunks are being healed, and the pause
+     * between them.
+     */
     private static final int MOVE_ATTEMPTS_MAX = 200;
 
     private static final long MOVE_PAUSE_NS = 50_000_000;
@@ -112,8 +119,8 @@ final class CopyOperations {
     }
 
     /**
-     * Makes an empty file a clone of another one, as it is at one moment. One lease covers all
-     * steps, so no chunk of a shared device gets a writer before all are frozen.
+     * Makes an empty file a point-in-time clone of another file. One lease covers all steps, so
+     * that no chunk of a shared device gets a writer before all chunks are frozen.
      */
     void cloneFile(Call call, InodeId source, InodeId target) {
         try (BothInodes both = access.useBoth(call, source, target, CopyOperations::modeFor)) {
@@ -138,7 +145,7 @@ final class CopyOperations {
         }
     }
 
-    /** Chunks of one command, and their sectors with data. */
+    /** The chunks that one clone command covers, and the number of their sectors that hold data. */
     private record Frozen(long first, int count, long sectors) {}
 
     /** Gives all chunks of a file an epoch without a writer. */
@@ -153,7 +160,10 @@ final class CopyOperations {
         return parts;
     }
 
-    /** The server refuses a clone while a chunk moves to another node. */
+    /**
+     * Clones frozen chunks, with retries because the server refuses a clone while a chunk is moving
+     * to another node.
+     */
     private void cloneFrozen(Call call, WholeChunks chunks, long sectors, Reservation room) {
         for (int attempt = 0; attempt < MOVE_ATTEMPTS_MAX; attempt++) {
             if (lockAndClone(call, chunks, sectors, room, () -> true) > 0) {
@@ -165,7 +175,8 @@ final class CopyOperations {
     }
 
     /**
-     * See {@link SetSharedCommand}. The lease keeps new SHARED epochs away until the flag is gone.
+     * Sets or clears a file's shared flag; see {@link SetSharedCommand}. The lease prevents new
+     * SHARED epochs until the flag is cleared.
      */
     void setShared(Call call, InodeId inode, boolean shared) {
         try (InodeUse use = access.use(call, inode, modeFor(inode), false)) {
@@ -217,7 +228,10 @@ final class CopyOperations {
         return copied;
     }
 
-    /** A limited session gets no WRITE lease on a source that it may only read. Returns 0 then. */
+    /**
+     * Clones a range, or returns 0 if the session is unprivileged and may only read the source,
+     * because it then gets no WRITE lease on it.
+     */
     private long cloneIfAllowed(Call call, Range range) {
         try {
             return !range.source.isInSnapshot()
@@ -262,14 +276,18 @@ final class CopyOperations {
     }
 
     /**
-     * The source needs WRITE too. Under READ the command would wait behind the requests of other
-     * mounts, which wait for this very lease. No command waits for the file of a snapshot.
+     * Returns the lease mode that a clone needs on a file. Even the source needs WRITE: under READ
+     * the command would queue behind requests of other mounts that are waiting for this very lease.
+     * No command waits for a file in a snapshot.
      */
     private static LeaseMode modeFor(InodeId inode) {
         return inode.isInSnapshot() ? LeaseMode.READ : LeaseMode.WRITE;
     }
 
-    /** Whole chunks, and the source's last part if it becomes the target's end. Null for none. */
+    /**
+     * Selects what to clone: whole chunks, plus the source's partial last chunk if it becomes the
+     * end of the target. Returns null if nothing can be cloned.
+     */
     private @Nullable WholeChunks plan(Range range) {
         long size = sizeOf(range.source);
         long bytes = Math.min(range.length, size - range.from);
@@ -301,7 +319,7 @@ final class CopyOperations {
         return known == null ? 0 : known.attributes().size();
     }
 
-    /** Returns 0 when a program wrote meanwhile. */
+    /** Freezes and clones the chunks. Returns 0 if an application has written in the meantime. */
     private long clone(Call call, WholeChunks chunks, Reservation room) {
         Range range = chunks.range;
         long sectors = data.freeze(range.source, chunks.source, chunks.source + chunks.count);
@@ -317,9 +335,9 @@ final class CopyOperations {
     }
 
     /**
-     * Returns the bytes cloned, or 0.
+     * Returns the number of bytes cloned, or 0.
      *
-     * @param mayClone asked with both files locked, when no local program can write them
+     * @param mayClone evaluated with both files locked, when no local application can write to them
      */
     private long lockAndClone(
             Call call,
@@ -344,8 +362,8 @@ final class CopyOperations {
             // clone later.
             data.trim(to.inode, target.size(), Math.min(target.trimBound(), chunks.range.to));
         }
-        // The server compares the sizes, and an old size that arrives later would undo the
-        // clone.
+        // Send both sizes first: the server compares them, and an old size arriving later would
+        // undo the clone.
         writeBacks.sendLocked(from);
         writeBacks.sendLocked(to);
         long endChunk = chunks.target + chunks.count;
@@ -377,8 +395,8 @@ final class CopyOperations {
                 }
                 throw e;
             } finally {
-                // The mount may know the old chunks, even after an error. The mount must forget
-                // them before the size grows, or a parallel read sees zeros.
+                // The mount may have cached the old chunks, even after an error. It must forget
+                // them before the size grows, or a concurrent read would see zeros.
                 data.replaced(to.inode, chunks.target, endChunk);
             }
             target.onCloned(attributes, FileSize.chunkEnd(endChunk - 1, chunkBytes));

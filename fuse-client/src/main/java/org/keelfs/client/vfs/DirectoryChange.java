@@ -18,9 +18,9 @@ import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 
 /**
- * A command on a directory that the server decides. The change lasts from before the request until
- * the caches have the answer. They keep the result only under a lease, and ignore answers that
- * other calls get meanwhile.
+ * Keeps a cached directory consistent while the server executes a command on it. The change lasts
+ * from before the request until the caches have the reply. During that time the caches ignore the
+ * replies that other calls receive, and they keep the result only under a lease.
  */
 final class DirectoryChange implements AutoCloseable {
     private final Leases leases;
@@ -56,7 +56,7 @@ final class DirectoryChange implements AutoCloseable {
     }
 
     /**
-     * The same.
+     * Submits commands. Returns the result of the last one, or throws its error.
      *
      * @param onArrival as for {@link MetadataSession#call}
      */
@@ -66,7 +66,7 @@ final class DirectoryChange implements AutoCloseable {
         return outcomes.getLast().orThrow();
     }
 
-    /** The server has decided. */
+    /** Records that the server's decision is known. */
     void settled() {
         settled = true;
     }
@@ -90,7 +90,10 @@ final class DirectoryChange implements AutoCloseable {
         }
     }
 
-    /** The server may have made a new entry for the name, at an unknown position. */
+    /**
+     * Forgets a name and the directory's next position, because the server may have created a new
+     * entry for the name at an unknown position.
+     */
     void forgetWithPosition(Name name) {
         directory.forget(name);
         directory.nextPosition(0);
@@ -105,8 +108,8 @@ final class DirectoryChange implements AutoCloseable {
         directory.endChange();
         CachedDirectory now = cache.directoryIfPresent(inode);
         if (now != null && (now != directory || !settled)) {
-            // The directory was recalled and read again meanwhile, possibly before the change.
-            // Or the outcome of the change is unknown.
+            // Either the directory was recalled and read again in the meantime, possibly before
+            // the change took effect, or the outcome of the change is unknown.
             cache.forgetDirectory(inode);
         }
         change.close();

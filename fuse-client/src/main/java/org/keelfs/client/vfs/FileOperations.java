@@ -34,14 +34,18 @@ import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
 
-/** Contents of open files: read, write and fsync. */
+/**
+ * Implements read, write and fsync on open files. Each call combines the file's lease, its quota
+ * and its state in this mount with the data path in {@code FileData}, and keeps the kernel's page
+ * cache and cached size consistent with them.
+ */
 final class FileOperations {
-    /** A count of filled pages that lets a write go on whatever readers do. */
+    /** Special fill count that lets a direct write proceed even if readers have filled pages. */
     private static final int ANY_FILLS = -1;
 
     /**
-     * The truncations that one READ waits for. A truncation that changes the kernel's size cannot
-     * end before that READ, because it needs the locked page, so a second one is rare.
+     * Maximum number of truncations that one READ waits for. A truncation that changes the kernel's
+     * size needs the locked page and cannot complete before that READ, so a second one is rare.
      */
     private static final int TRUNCATION_WAITS_MAX = 2;
 
@@ -88,7 +92,10 @@ final class FileOperations {
         this.xattrs = new XattrOperations(parts);
     }
 
-    /** The kernel reads or writes a page. Without a cached handle the file must be mapped. */
+    /**
+     * Notes that the kernel reads or writes a page. If there is no cached handle, the file must be
+     * memory-mapped.
+     */
     private void notePage(InodeId inode) {
         FileState state = states.ifPresent(inode);
         if (state != null && !state.pages.mayExist()) {
@@ -108,8 +115,8 @@ final class FileOperations {
     // ---- read and write ----
 
     /*
-     * Check for lost locks under the lease. The request for the lease may be the first to tell this
-     * mount that its session is lost. Another mount may then have had both the locks and the lease.
+     * Check for lost locks under the lease. The lease request may be what first tells this mount
+     * that its session is lost, and another mount may then have held both the locks and the lease.
      */
 
     /**
@@ -149,7 +156,8 @@ final class FileOperations {
         for (int start = target.position(); ; target.position(start)) {
             try (InodeUse use = access.use(call, inode, LeaseMode.READ, true)) {
                 locks.check(handle);
-                // A read that has waited through a suspension begins again, with the present size.
+                // A read that has waited through a suspension of the session starts again with the
+                // current size.
                 BooleanSupplier broken = call.mayBlock() ? leases.watchBreak(inode) : () -> false;
                 try {
                     int count =
@@ -170,7 +178,7 @@ final class FileOperations {
 
     /**
      * Begins a change of a file's contents, under the lease and with the state locked. Throws EIO
-     * when the handle has lost a lock, or the job is stopped.
+     * if the handle has lost a lock or the job is stopped.
      */
     void beforeWrite(Call call, FileState state, long handle) {
         locks.check(handle);
@@ -239,8 +247,8 @@ final class FileOperations {
     }
 
     /**
-     * Returns the offset of the written bytes. At the end of a quota the limit of the buffer is
-     * lowered to what was written.
+     * Writes data and returns the offset at which it was written. If a quota allows only part of
+     * it, the buffer's limit is lowered to what was written.
      */
     long write(Call call, Write asked) {
         FileHandle open = asked.fromPageCache ? null : handles.file(asked.handle);
@@ -293,8 +301,8 @@ final class FileOperations {
     }
 
     /**
-     * The bytes have passed through the page cache, so the kernel has kept its pages and the file's
-     * capabilities right.
+     * Writes data that has passed through the page cache, in which case the kernel has already
+     * taken care of its pages and the file's capabilities.
      */
     private long writeCached(Call call, Write write) {
         try (InodeUse use = useLease(call, write);
@@ -306,14 +314,15 @@ final class FileOperations {
     }
 
     /**
-     * The bytes bypass the page cache. So this mount drops the kernel's pages and the file's
-     * capabilities first.
+     * Writes data that bypasses the page cache, so this mount must first drop the kernel's pages
+     * and the file's capabilities.
      */
     private long writeDirect(Call call, FileState state, Write write) {
         long beganNs = System.nanoTime();
         boolean mayHaveCapabilities = true;
         while (true) {
-            // Not under the lease: a page that is being filled may wait for another lease.
+            // This must not run under the lease, because a page that is being filled may be
+            // waiting for another lease.
             long fills = dropPages(call, state, write);
             boolean isStarved = System.nanoTime() - beganNs > KernelPages.ROUNDS_NS;
             try (InodeUse use = useLease(call, write);
@@ -338,8 +347,9 @@ final class FileOperations {
     }
 
     /**
-     * Writes are served during a recall too. A buffered write keeps a partly filled page locked
-     * until its answer, and the invalidation of the recall waits for this page.
+     * Acquires the WRITE lease for a write, even during a recall. A buffered write keeps a
+     * partially filled page locked until it gets its reply, and the recall's invalidation waits for
+     * that page.
      */
     private InodeUse useLease(Call call, Write write) {
         try {
@@ -357,13 +367,16 @@ final class FileOperations {
                 : quotas.write(call, use, write.offset, write.append(), write.source);
     }
 
-    /** State of the file when this handle writes past the kernel's pages, else null. */
+    /** Returns the file's state if this handle bypasses the kernel's page cache, otherwise null. */
     private @Nullable FileState stateOfDirect(long handle) {
         FileHandle open = handles.file(handle);
         return open == null || open.cached ? null : states.ifPresent(open.inode);
     }
 
-    /** Makes the kernel drop its pages of the range. Returns the number of fills before that. */
+    /**
+     * Makes the kernel drop its pages in the range of a write. Returns the page fill count from
+     * before the drop.
+     */
     private long dropPages(Call call, FileState state, Write write) {
         long fills = state.pages.fills();
         boolean append = write.append();
@@ -376,7 +389,10 @@ final class FileOperations {
         return fills;
     }
 
-    /** Returns the offset, or nothing when a page was filled after the kernel dropped its pages. */
+    /**
+     * Writes and returns the offset, or returns empty if a page was filled after the kernel dropped
+     * its pages.
+     */
     private OptionalLong writeUnlessFilled(
             Call call, FileState state, Write write, Reservation quota, long fills) {
         try (InodeAccess.Section unfilled = access.writePastPages(call, state, fills)) {
@@ -394,7 +410,7 @@ final class FileOperations {
             InodeFlags.requireMayWrite(known.attributes());
         }
         try (FileState state = access.lock(call, inode)) {
-            // A locked state takes no new grant, so a lost session fails the write.
+            // A locked state accepts no new lease grant, so a lost session makes the write fail.
             if (write.fromPageCache() && (state.pages.stale.get() > 0 || call.job().isStopped())) {
                 state.errors.add(Errno.EIO);
                 throw new FsException(Errno.EIO, inode + ": a mapped page is lost in a conflict");
@@ -402,7 +418,7 @@ final class FileOperations {
             beforeWrite(call, state, handle);
             long at = write.append() ? state.owned().size() : write.offset();
             if (at != write.offset() && state.pages.mayExist()) {
-                // The answer must wait until the kernel has dropped its old size.
+                // The reply must wait until the kernel has dropped its old size.
                 call.requireMayBlock();
             }
             ByteBuffer source = write.source();
@@ -441,7 +457,10 @@ final class FileOperations {
         }
     }
 
-    /** Lets the server extend a locked file to this size, if the growth needs its check. */
+    /**
+     * Has the server extend a locked file to this size, if the growth is large enough to need the
+     * server's quota check.
+     */
     void extendIfLarge(Call call, FileState state, long size, Reservation quota) {
         OwnedFile file = state.owned();
         if (quota.needsServer() && size > file.size()) {
@@ -455,7 +474,10 @@ final class FileOperations {
         }
     }
 
-    /** A program that goes on behind bytes that were lost would leave zeros in their place. */
+    /**
+     * After a write-back error, fails a write beyond the end of the file, because the lost range
+     * would otherwise read as zeros.
+     */
     private void requireNoGap(FileState state, long handle, long at) {
         FileHandle open = at > state.owned().size() ? handles.file(handle) : null;
         Errno lost = open == null ? null : state.errors.after(open.errorsSeen);
@@ -464,7 +486,7 @@ final class FileOperations {
         }
     }
 
-    /** A file does not grow while its bytes find no space. */
+    /** Fails a write that would extend the file while there is no space to store its data. */
     private void requireSpace(Call call, FileState state, long end) {
         if (end <= state.owned().size()) {
             return;
@@ -480,8 +502,9 @@ final class FileOperations {
     }
 
     /**
-     * A hole or a frozen chunk needs space too. Bytes without it would keep other hosts from the
-     * file.
+     * If no space is free, opens the chunks of an overwrite immediately, because writing into a
+     * hole or a frozen chunk also needs space. Dirty data that cannot be stored would keep other
+     * hosts from accessing the file.
      */
     private void requireChunks(Call call, FileState state, long at, int length) {
         if (length > 0
@@ -492,7 +515,10 @@ final class FileOperations {
         }
     }
 
-    /** Bytes that arrive after the loss of their lease must not be written under the next one. */
+    /**
+     * Fails a write with EIO if the lease was lost during it, because its data must not be written
+     * under the next lease.
+     */
     void checkStillOwned(FileState state, OwnedFile file) {
         if (!file.equals(state.ownedOrNull())) {
             // Some of the lost bytes may be from earlier writes.
@@ -521,7 +547,7 @@ final class FileOperations {
             }
         } catch (FsException e) {
             if (end > size) {
-                file.mayHold(end); // the first part of the bytes is in the buffer
+                file.mayHold(end); // the first part of the data is already in the buffer
             }
             throw e;
         }
@@ -579,7 +605,7 @@ final class FileOperations {
                 state.awaitSent();
             }
         }
-        // The file's names may depend on commands that are newer than the file.
+        // The file's directory entries may depend on commands that are newer than the file.
         writer.sync();
         // The job may have been stopped while this call waited.
         call.job().requireRunning();

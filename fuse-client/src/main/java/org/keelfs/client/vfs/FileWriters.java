@@ -16,22 +16,24 @@ import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.model.InodeId;
 
 /**
- * Remembers which jobs have written the files that are not saved yet, and when. That tells which
- * files to store before an unlock, and which to discard when a job has lost a lock or a command.
- * The entry of a file changes only under the file's lock, and is read without it.
+ * Tracks which jobs have written to files that are not saved yet, and when. This determines which
+ * files must be stored before an unlock, and which must be discarded when a job has lost a lock or
+ * a command. A file's entry is changed only under the file's lock, and is read without it.
  */
 final class FileWriters {
     /**
-     * Jobs for each file. Only a file that is never clean gets that many, and forgets the oldest.
+     * Maximum number of jobs tracked per file; beyond it the oldest is forgotten. Only a file that
+     * is never clean gets that many.
      */
     private static final int WRITERS_MAX = 64;
 
     /**
      * The writes of one job to one file.
      *
-     * @param thread made the last write; 0 if the kernel wrote back a mapped page
+     * @param thread the thread that made the last write, or 0 if the kernel wrote back a mapped
+     *     page
      * @param firstNs the {@link System#nanoTime} of the first write
-     * @param lastNs that of the last write
+     * @param lastNs the time of the last write
      */
     record Writes(Job job, int thread, long firstNs, long lastNs) {}
 
@@ -51,8 +53,8 @@ final class FileWriters {
     }
 
     /**
-     * A call is about to change the contents or the size of a file. It uses the WRITE lease, and
-     * has locked the state.
+     * Records that a call is about to change the contents or the size of a file. The call is using
+     * the WRITE lease and has locked the state.
      *
      * @throws org.keelfs.base.FsException EIO if its job was stopped while the call waited
      */
@@ -75,7 +77,8 @@ final class FileWriters {
         }
         next.add(new Writes(call.job(), call.pid(), firstNs, nowNs));
         byFile.put(state.inode, next);
-        // A stop first sets the flag, and then reads this table. So one side sees the other.
+        // Stopping a job sets the flag first and then reads this table, so at least one side sees
+        // the other.
         call.job().requireRunning();
     }
 
@@ -96,7 +99,10 @@ final class FileWriters {
         return byFile.getOrDefault(inode, List.of());
     }
 
-    /** The files that have such writes. They may have been saved during the last second. */
+    /**
+     * Returns the files with writes that match the predicate. Some may have been saved within the
+     * last second.
+     */
     List<InodeId> filesWith(Predicate<Writes> wanted) {
         return byFile.entrySet().stream()
                 .filter(file -> file.getValue().stream().anyMatch(wanted))

@@ -19,13 +19,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Saves all changes of a mount, for its end or for a snapshot, and names the files that could not
- * be saved.
+ * Writes back all pending changes of a mount, for example before an unmount or a snapshot, and
+ * lists the files that could not be saved.
  */
 public final class FinalFlush {
     private static final Logger LOG = LoggerFactory.getLogger(FinalFlush.class);
 
-    /** Small files whose layouts one call asks for. */
+    /** Maximum number of small files whose layouts are requested in one call. */
     private static final int TOGETHER_MAX = 512;
 
     private final NamespaceWriter writer;
@@ -47,7 +47,7 @@ public final class FinalFlush {
         this.kernel = kernel;
     }
 
-    /** Makes the kernel send what programs have stored into mapped pages. */
+    /** Makes the kernel write back what applications have stored into mapped pages. */
     public void flushMappedPages() {
         for (FileState state : states.all()) {
             if (state.mayHaveDirtyPages()) {
@@ -56,7 +56,10 @@ public final class FinalFlush {
         }
     }
 
-    /** The mount ends before {@link #flushMappedPages} has. */
+    /**
+     * Marks dirty mapped pages as lost, because the mount is terminating before {@link
+     * #flushMappedPages} has finished.
+     */
     public void giveUpMappedPages() {
         states.all().stream()
                 .filter(FileState::mayHaveDirtyPages)
@@ -75,7 +78,8 @@ public final class FinalFlush {
         }
         writeBacks.sendFlushed(owned);
         for (InodeId inode : owned) {
-            // Another thread has locked the file or is sending its changes, or the server was away.
+            // Another thread has locked the file or is sending its changes, or the server was
+            // unreachable.
             if (states.ifPresent(inode) instanceof FileState left && left.hasUnsentChange()) {
                 flush(inode, () -> writeBacks.send(inode), failures);
             }
@@ -87,8 +91,8 @@ public final class FinalFlush {
     }
 
     /**
-     * Makes durable what programs have written so far, like sync(2). Later writes do not hold it
-     * up.
+     * Makes everything that applications have written so far durable, like sync(2). Later writes do
+     * not delay it.
      */
     public void sync() {
         flushMappedPages();
@@ -96,11 +100,11 @@ public final class FinalFlush {
     }
 
     /**
-     * syncfs(2), for which the kernel has sent its pages. Reports each loss once that no fsync(2)
-     * has reported.
+     * Handles syncfs(2), for which the kernel has already sent its pages. Each loss that no
+     * fsync(2) has reported is reported once.
      *
-     * @param owner whether root or the owner of the mount asks. Other users cannot use up their
-     *     report
+     * @param owner whether the caller is root or the owner of the mount. Other users cannot consume
+     *     the report meant for them
      */
     public void syncAndReport(boolean owner) {
         storeChanges();
@@ -138,7 +142,8 @@ public final class FinalFlush {
     }
 
     /**
-     * Inodes with bytes that the nodes do not have yet, or changes that the server does not have.
+     * Returns the inodes with data that the nodes do not have yet, or with changes that the server
+     * does not have yet.
      */
     public List<InodeId> unsaved() {
         Set<InodeId> unsaved = new LinkedHashSet<>(data.dirtyInodes());
@@ -152,8 +157,8 @@ public final class FinalFlush {
     }
 
     /**
-     * Inodes whose changes were lost, for example with an evicted session. No fsync(2) has reported
-     * the loss.
+     * Returns the inodes whose changes were lost, for example with an evicted session, and whose
+     * loss no fsync(2) has reported.
      */
     public List<InodeId> lost() {
         return states.all().stream()

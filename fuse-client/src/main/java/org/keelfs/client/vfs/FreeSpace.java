@@ -14,18 +14,26 @@ import org.keelfs.client.data.FileData;
 import org.keelfs.wire.proto.MetadataProto.StatfsReply;
 
 /**
- * Tells whether space is short. close(2) and rename(2) then store a file's bytes before they
- * answer, so that its program gets ENOSPC. Without any space write(2) fails, as shells ignore the
- * errors of close(2). Thread-safe.
+ * Caches the cluster's free space, so that applications learn of ENOSPC despite write-back caching.
+ * When space is short, close(2) and rename(2) store a file's data before they return. When no space
+ * is left, write(2) itself fails, because shells ignore errors from close(2). Thread-safe.
  */
 final class FreeSpace {
-    /** The write buffers of several mounts, and what they write while the figure gets old. */
+    /**
+     * Free space below which space is considered short. It covers the write buffers of several
+     * mounts and what they write while the cached figure ages.
+     */
     private static final long SHORT_BYTES = 2L << 30;
 
-    /** An older figure is asked for again. Calls wait for that only when it is twice as old. */
+    /**
+     * Age at which the figure is requested again. Calls wait for the reply only if the figure is
+     * twice as old.
+     */
     private static final long VALID_NS = 1_000_000_000;
 
-    /** Programs go on with the last figure when the metadata server is away. */
+    /**
+     * How long a call waits for the metadata server before it continues with the last known figure.
+     */
     private static final long ANSWER_NS = 1_000_000_000;
 
     private record Question(long waitsUntilNs, long askedNs, CompletableFuture<?> answered) {}
@@ -36,19 +44,21 @@ final class FreeSpace {
     private volatile long freeBytes = Long.MAX_VALUE;
 
     /**
-     * @param statfs asks the metadata server, and does not wait
+     * @param statfs queries the metadata server without blocking
      */
     FreeSpace(FileData data, Supplier<CompletableFuture<StatfsReply>> statfs) {
         this.data = data;
         this.statfs = statfs;
     }
 
-    /** EINTR when the program is killed. */
+    /** Returns whether space is short. Throws EINTR if the application is killed while waiting. */
     boolean isShort(Call call) {
         return data.isWaitingForSpace() || bytes(call, recent(VALID_NS)) < SHORT_BYTES;
     }
 
-    /** Whether df(1) shows no free space. Asks again before it says so. */
+    /**
+     * Returns whether df(1) shows no free space. Queries the server again before it returns true.
+     */
     boolean isGone(Call call) {
         if (bytes(call, recent(VALID_NS)) > 0) {
             return false;
@@ -66,13 +76,16 @@ final class FreeSpace {
             } catch (InterruptedException e) {
                 throw new FsException(Errno.EINTR, "interrupted waiting for the free space");
             } catch (ExecutionException | TimeoutException _) {
-                // The last figure counts.
+                // Use the last known figure.
             }
         }
         return freeBytes;
     }
 
-    /** A restarted server knows no free space before the nodes report. That is no full cluster. */
+    /**
+     * Records the server's reply. A restarted server knows of no free space until the nodes report,
+     * which must not be mistaken for a full cluster.
+     */
     private void learn(StatfsReply reply) {
         freeBytes = Math.max(reply.getFreeBytes(), reply.getIncomplete() ? 1 : 0);
     }

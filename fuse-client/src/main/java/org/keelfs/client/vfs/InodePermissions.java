@@ -20,8 +20,8 @@ import org.keelfs.namespace.Modes;
 import org.keelfs.namespace.Permissions;
 
 /**
- * Judges callers by the modes and ACLs that this mount has cached, or gets from the server. Takes
- * the inode numbers of the kernel. Thread-safe.
+ * Checks a caller's permissions against the modes and ACLs that this mount has cached or fetches
+ * from the server. Its methods take the kernel's inode numbers. Thread-safe.
  */
 public final class InodePermissions {
     private final VfsParts parts;
@@ -47,9 +47,9 @@ public final class InodePermissions {
     }
 
     /**
-     * Throws EACCES unless the caller has all rights of the mask.
+     * Throws EACCES unless the caller has all permissions in the mask.
      *
-     * @param mask of access(2)
+     * @param mask as for access(2)
      */
     public void require(Call call, InodeId nodeid, int mask) {
         if (!allows(call, nodeid, mask)) {
@@ -61,7 +61,7 @@ public final class InodePermissions {
         }
     }
 
-    /** Whether the caller has all rights of the mask. */
+    /** Returns whether the caller has all permissions in the mask. */
     public boolean allows(Call call, InodeId nodeid, int mask) {
         InodeId inode = inodeOf.apply(nodeid);
         return Permissions.allows(
@@ -88,8 +88,8 @@ public final class InodePermissions {
     }
 
     /**
-     * This mount has changed a mode or an ACL. The kernel may have to forget the names of a
-     * directory. Never waits.
+     * Called after this mount has changed a mode or an ACL. Invalidates the kernel's cached entries
+     * of a directory if it may no longer keep them. Never blocks.
      */
     public void onChanged(InodeId nodeid) {
         InodeId inode = inodeOf.apply(nodeid);
@@ -99,9 +99,10 @@ public final class InodePermissions {
     }
 
     /**
-     * Whether the kernel may use the names of a directory without a lookup. The kernel of a limited
-     * host lets root pass, so it keeps only names that everybody may search. The kernel checks
-     * nothing for a person, and keeps no names.
+     * Returns whether the kernel may use cached entries of a directory without a lookup. On an
+     * unprivileged host the kernel still lets root pass, so it may cache only the entries of
+     * directories that everybody may search. On a user's mount the kernel checks no permissions, so
+     * it may cache no entries.
      */
     static boolean mayKeepNames(SessionRights rights, MetadataCache cache, InodeId directory) {
         if (rights.isPerson() || !rights.isLimited()) {

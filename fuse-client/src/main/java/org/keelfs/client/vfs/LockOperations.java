@@ -17,7 +17,10 @@ import org.keelfs.model.InodeId;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** flock(2), fcntl(2) and OFD locks. */
+/**
+ * Implements flock(2), fcntl(2) and open file description (OFD) locks, by translating the kernel's
+ * requests for {@code FileLocks}.
+ */
 final class LockOperations {
     private static final Logger LOG = LoggerFactory.getLogger(LockOperations.class);
 
@@ -73,12 +76,14 @@ final class LockOperations {
     }
 
     /**
-     * Repeats a refused flock for a moment. The kernel reports the last close(2) of a file only
-     * after that call has returned, so the lock of another mount may be about to end. fcntl locks
-     * end within close(2), and databases poll with them.
+     * Acquires a lock at the server, and briefly retries a refused flock. The kernel reports the
+     * last close(2) of a file only after that call has returned, so another mount's lock may be
+     * about to be released. fcntl locks are not retried: they are released within close(2), and
+     * databases poll with them.
      *
-     * @param mayRepeat false for a conversion. Its first attempt releases the old lock, so a later
-     *     success would hide from the program that another one may have written meanwhile
+     * @param mayRepeat false for a lock conversion. Its first attempt releases the old lock, so a
+     *     later success would hide from the application that another one may have written in
+     *     between
      */
     private void lockAtServer(LockWant want, boolean mayRepeat) {
         long beganNs = System.nanoTime();
@@ -96,7 +101,10 @@ final class LockOperations {
         }
     }
 
-    /** The server has no locks for a file that it does not know yet. */
+    /**
+     * Waits for the file's pending commands, because the server cannot lock a file that it does not
+     * know yet.
+     */
     private void beforeAsking(Call call, InodeId inode) {
         call.beforeWait(WaitRank.OTHER_MOUNT);
         names.awaitDecided(inode);
@@ -121,7 +129,10 @@ final class LockOperations {
         return lock.flock() ? LockKind.FLOCK : LockKind.POSIX;
     }
 
-    /** close(2) by a process ends its fcntl locks on the file, also those of other handles. */
+    /**
+     * Releases a process's fcntl locks on a file at close(2), including those taken through other
+     * handles.
+     */
     void close(Call call, InodeId inode, long owner) {
         if (!locks.tryClose(inode, owner)) {
             call.beforeWait(WaitRank.OTHER_MOUNT);
@@ -138,7 +149,7 @@ final class LockOperations {
         return locks.isLocking(inode, handle);
     }
 
-    /** The last descriptor of a handle is closed, which ends its flock and OFD locks. */
+    /** Releases the flock and OFD locks of a handle whose last descriptor was closed. */
     void release(InodeId inode, long handle) {
         locks.release(inode, handle);
     }

@@ -30,19 +30,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Discards the changes that a conflict has made invalid, together with all that depends on them,
- * and reports each loss (rules 2 and 3 of docs/design/suspension.md).
+ * Discards the changes that a conflict with another mount has invalidated, together with everything
+ * that depends on them, and reports each loss (rules 2 and 3 of docs/design/suspension.md).
  *
- * <p>One loss can lead to others. A lost command stops its job, and costs the data that the job has
- * written since. Lost data of a file revokes the locks on that file. A lost lock cancels the
- * commands that its job has made under it. Programs wait meanwhile, and may hold the locks of their
- * files, so no method takes such a lock or waits. Thread-safe.
+ * <p>One loss can cause others. A lost command stops its job and discards the data that the job has
+ * written since. Losing a file's data revokes the locks on that file. A lost lock cancels the
+ * commands that its job issued under it. Applications are blocked during this and may hold the
+ * locks of their files, so no method takes such a lock or blocks. Thread-safe.
  */
 final class LostChanges implements ReplayTarget {
     private static final Logger LOG = LoggerFactory.getLogger(LostChanges.class);
 
     /**
-     * The caches of the kernel, and the threads that may wait for it.
+     * The kernel's caches, and the executors whose threads may block on the kernel.
      *
      * @param notifier runs invalidations one after another
      * @param blocking runs each task on a thread of its own
@@ -57,7 +57,8 @@ final class LostChanges implements ReplayTarget {
     private final KernelAccess kernel;
 
     /**
-     * The jobs that have lost a command in the present replay. Their later data is gone already.
+     * The jobs that have lost a command in the current replay. Their later data has already been
+     * discarded.
      */
     private final Set<Job> cut = ConcurrentHashMap.newKeySet();
 
@@ -131,8 +132,8 @@ final class LostChanges implements ReplayTarget {
 
     /**
      * Drops the unsaved changes that a job and its descendants have made since this {@link
-     * System#nanoTime}. Earlier data stays: git, for example, would otherwise be left with empty
-     * objects whose names are committed.
+     * System#nanoTime}. Earlier data is kept, because otherwise git, for example, would be left
+     * with empty objects whose directory entries are committed.
      */
     void discard(Job job, long sinceNs) {
         if (!job.canBeStopped()) {
@@ -165,7 +166,7 @@ final class LostChanges implements ReplayTarget {
         lost.forEach(inode -> loseLease(inode, false));
     }
 
-    /** The files in whose pages this job or its descendants may have stored something. */
+    /** Returns the files whose mapped pages this job or its descendants may have modified. */
     private List<FileState> mappedBy(Job job) {
         return handles.writable()
                 .filter(handle -> handle.job.isWithin(job))
@@ -176,9 +177,10 @@ final class LostChanges implements ReplayTarget {
     }
 
     /**
-     * Returns the write-back of a mapped page with its job. All mappings of a file share their
-     * pages, and the kernel writes them through any writable handle. So the page counts for a
-     * stopped job if one has the file open for writing, and the write fails.
+     * Attributes the write-back of a mapped page to a job, and returns the call in that job. All
+     * mappings of a file share their pages, and the kernel writes them through any writable handle.
+     * If a stopped job has the file open for writing, the page is therefore attributed to it, and
+     * the write fails.
      */
     Call ofMappedPage(Call call, InodeId inode, long handle) {
         Job job = handles.file(handle) instanceof Handles.FileHandle open ? open.job : Job.NONE;
@@ -200,7 +202,8 @@ final class LostChanges implements ReplayTarget {
     }
 
     /**
-     * The stop of a job ends. What it has stored into mapped pages meanwhile must not be written.
+     * Called when a job ceases to be stopped. Drops what it has stored into mapped pages in the
+     * meantime, which must not be written.
      */
     void dropMappedPages(Job job) {
         mappedBy(job).forEach(this::dropStalePages);
@@ -212,7 +215,7 @@ final class LostChanges implements ReplayTarget {
                 && state.ownedOrNull() != null;
     }
 
-    /** The lease stays, but the rows under it are read again. */
+    /** Invalidates the cached metadata of an inode so that it is read again. The lease is kept. */
     void refresh(InodeId inode) {
         boolean isDirectory = !isOwnedFile(inode) && recalls.mayBeDirectory(inode);
         recalls.forget(inode);
@@ -226,7 +229,7 @@ final class LostChanges implements ReplayTarget {
     }
 
     /**
-     * Ends a lease without a flush. Dirty data goes to lost+found.
+     * Gives up a lease without a flush. Dirty data goes to lost+found.
      *
      * @param whole see {@link LostFiles#keep}
      */
@@ -266,7 +269,10 @@ final class LostChanges implements ReplayTarget {
         kernel.blocking.execute(() -> invalidateStalePages(state));
     }
 
-    /** The kernel first sends its dirty pages. That waits until the session has resumed. */
+    /**
+     * Invalidates a file's pages. The kernel first writes back its dirty pages, which blocks until
+     * the session has resumed.
+     */
     private void invalidateStalePages(FileState state) {
         try {
             kernel.cache.invalidateData(state.inode, 0, 0);

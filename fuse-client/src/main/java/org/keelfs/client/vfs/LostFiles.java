@@ -20,8 +20,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Copies of the bytes that this mount could not send before it lost their lease (DESIGN, "Leases").
- * They wait here for their place in lost+found. Thread-safe.
+ * Rescues dirty data that this mount could not write before it lost the file's lease (DESIGN,
+ * "Leases"). Copies of the data are queued here, in bounded memory, until they can be stored in
+ * lost+found. Thread-safe.
  */
 public final class LostFiles {
     private static final Logger LOG = LoggerFactory.getLogger(LostFiles.class);
@@ -33,14 +34,14 @@ public final class LostFiles {
     private final FileData data;
     private final BlockingQueue<LostFile> waiting = new LinkedBlockingQueue<>();
 
-    /** Sectors that may still be copied. A client without lost+found has no room. */
+    /** Remaining capacity in sectors. It is zero for a client without lost+found. */
     private final AtomicInteger room = new AtomicInteger();
 
     /**
-     * The unsent bytes of one file.
+     * The dirty data of one file.
      *
-     * @param known the last attributes of the file, or null
-     * @param sectors by offset; the last one ends with the file
+     * @param known the last known attributes of the file, or null
+     * @param sectors the sectors by offset; the last one is cut at the end of the file
      */
     public record LostFile(
             InodeId inode,
@@ -59,9 +60,10 @@ public final class LostFiles {
     }
 
     /**
-     * Copies what a file loses with its WRITE lease. Never waits for I/O.
+     * Copies the data that a file loses with its WRITE lease. Never waits for I/O.
      *
-     * @param whole its creation or truncation is lost, and so are its stored bytes
+     * @param whole whether the file's creation or truncation is lost, in which case the data
+     *     already stored is lost too
      */
     synchronized void keep(InodeId inode, long size, boolean whole) {
         CachedInode cached = cache.inode(inode);
@@ -96,17 +98,20 @@ public final class LostFiles {
         return waiting.take();
     }
 
-    /** The file waits for another attempt, behind all others. */
+    /** Queues the file for another attempt, after all others. */
     public void putBack(LostFile file) {
         waiting.add(file);
     }
 
-    /** The file is stored or given up. */
+    /** Frees the capacity of a file that has been stored or abandoned. */
     public void release(LostFile file) {
         room.addAndGet(file.sectors.size());
     }
 
-    /** Bytes that are not released yet, in whole sectors. Only after {@link #begin}. */
+    /**
+     * Returns the bytes that are not released yet, in whole sectors. Valid only after {@link
+     * #begin}.
+     */
     public long heldBytes() {
         return (long) (SECTORS_MAX - room.get()) * SectorRun.SECTOR_BYTES;
     }
@@ -118,7 +123,7 @@ public final class LostFiles {
         while (seen != null) {
             InodeId parent = seen.parent();
             seen = cache.lastSeen(parent);
-            // Outdated names may form a cycle.
+            // Outdated directory entries may form a cycle.
             if (seen != null && !found.add(parent)) {
                 break;
             }

@@ -46,7 +46,11 @@ import org.keelfs.wire.proto.MetadataProto.CommandResult;
 import org.keelfs.wire.proto.MetadataProto.LookupReply;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 
-/** lookup, and all calls that create names. */
+/**
+ * Implements lookup and all calls that create directory entries. Lookups are served from the cache
+ * while a lease covers the directory. A creation is applied locally if the directory is delegated
+ * to this mount, and is otherwise sent to the server.
+ */
 final class NamespaceOperations {
 
     private static final Name DOT = Name.of(".");
@@ -92,7 +96,7 @@ final class NamespaceOperations {
 
     // ---- lookup ----
 
-    /** Looks up a name for the kernel, which may keep it. */
+    /** Looks up a name for the kernel, which may cache the result. */
     Entry lookup(Call call, InodeId parent, Name name) {
         if (name.equals(DOT) || name.equals(DOT_DOT)) {
             InodeId inode = name.equals(DOT) ? parent : parentOf(call, parent);
@@ -123,7 +127,9 @@ final class NamespaceOperations {
         return child != null && child.inode().equals(link.inode());
     }
 
-    /** A rename of this mount has given the inode this name, in the kernel too. */
+    /**
+     * Records that a rename on this mount has given the inode this name, in the kernel's cache too.
+     */
     void onRenamed(InodeId inode, InodeId parent, Name name) {
         moved.onTold(inode, parent, name);
     }
@@ -144,7 +150,8 @@ final class NamespaceOperations {
         long disowned = states.disowned();
         Attributes found = ask(parent, name);
         Attributes seen = reader.overlay(found);
-        // As in InodeReader.attributes, but the file was not known before.
+        // Rereads the attributes if a file was disowned in the meantime, as InodeReader.attributes
+        // does. Here the inode was not known before the request.
         return disowned == states.disowned() ? seen : reader.attributes(call, found.inode());
     }
 
@@ -162,7 +169,7 @@ final class NamespaceOperations {
         return directory == null ? null : directory.find(name);
     }
 
-    /** Asks the server for a name, and caches what the grants allow. */
+    /** Looks up a name at the server, and caches as much as the granted leases allow. */
     private Attributes ask(InodeId parent, Name name) {
         CachedDirectory directory = cache.directory(parent);
         long ticket = directory.ticket();
@@ -229,7 +236,10 @@ final class NamespaceOperations {
         return new Entry(attributes, nameValidNs, reader.validNs(attributes));
     }
 
-    /** The limit of a message. Adapters and commands check the limit of the volume. */
+    /**
+     * Checks a name against the length limit of a message. Adapters and commands check the volume's
+     * own limit.
+     */
     static void checkLength(Name name) {
         if (name.length() > Name.ENCRYPTED_BYTES_MAX) {
             throw new FsException(Errno.ENAMETOOLONG);
@@ -239,7 +249,7 @@ final class NamespaceOperations {
         }
     }
 
-    // ---- creating names ----
+    // ---- creating directory entries ----
 
     Entry make(Call call, InodeId parent, Name name, int mode, int rdev, byte @Nullable [] target) {
         try (var use = new AwaitedUse()) {
@@ -256,7 +266,7 @@ final class NamespaceOperations {
     }
 
     /**
-     * @param use begins with the lease on the new inode
+     * @param use starts when the lease on the new inode is granted
      */
     private Attributes create(
             Call call,
@@ -301,7 +311,10 @@ final class NamespaceOperations {
         }
     }
 
-    /** No other mount knows the new inode, so this one has all of its state. */
+    /**
+     * Takes ownership of a locally created file. No other mount knows the inode yet, so this one
+     * has all of its state.
+     */
     private Attributes own(Attributes made) {
         if (made.isRegular()) {
             try (FileState state = access.lock(made.inode())) {
@@ -311,7 +324,9 @@ final class NamespaceOperations {
         return made;
     }
 
-    /** The server has created an inode, and granted a lease on it. On the event loop. */
+    /**
+     * Caches an inode that the server has created and granted a lease on. Runs on the event loop.
+     */
     private void learnCreated(
             CommandResult result,
             InodeId parent,
@@ -332,7 +347,10 @@ final class NamespaceOperations {
         leases.onGrant(result.getLease(), learn, LeaseMode.READ, use);
     }
 
-    /** Empty when the parent has no default ACL to inherit; null when that is not known. */
+    /**
+     * Returns the xattrs of a new inode: empty if the parent is known to have no default ACL to
+     * inherit, otherwise null for unknown.
+     */
     private @Nullable Map<Name, byte[]> xattrsOfNew(InodeId parent) {
         CachedInode known = reader.cached(parent);
         Map<Name, byte[]> xattrs = known == null ? null : known.xattrs();
@@ -347,7 +365,10 @@ final class NamespaceOperations {
         }
     }
 
-    /** Null: another mount has made the name, and has removed it again. */
+    /**
+     * Creates and opens a file. Returns null if another mount has created the name and removed it
+     * again, so that the caller must retry.
+     */
     private @Nullable Created tryCreateOpen(
             Call call, InodeId parent, Name name, int mode, int flags) {
         int fileMode = FileType.REGULAR.modeBits() | (mode & 0xFFF);
@@ -373,9 +394,9 @@ final class NamespaceOperations {
     }
 
     /**
-     * Opens a new file. The lease is in use until the handle exists, so a recall waits and then
-     * pins the file. Without the pin another mount could remove the file first: the kernel would
-     * get ESTALE and create it again.
+     * Opens a new file. The lease stays in use until the handle exists, so that a recall waits and
+     * then pins the file. Without the pin, another mount could remove the file first, and the
+     * kernel would get ESTALE and create it again.
      */
     private Opened openNew(Call call, InodeId inode, int flags, AwaitedUse awaited) {
         try (InodeUse use = access.take(inode, awaited)) {
@@ -389,7 +410,8 @@ final class NamespaceOperations {
     }
 
     /**
-     * Another mount created the name after the kernel had looked it up (O_CREAT without O_EXCL).
+     * Opens the file that another mount created after the kernel had looked up the name (O_CREAT
+     * without O_EXCL).
      */
     private @Nullable Created openExisting(Call call, InodeId parent, Name name, int flags) {
         Entry found;
@@ -415,10 +437,11 @@ final class NamespaceOperations {
     }
 
     /**
-     * The server pins the new file, and only its reply names the inode. So the call goes on after
-     * its program is killed or has timed out. The adapter then closes the handle, which ends the
-     * pin. A caller that cannot be answered early, such as {@code keelfs put}, must not wait
-     * without limit. Its pin ends with its session.
+     * Creates and opens a file without a name. The server pins the new file, and only its reply
+     * identifies the inode, so the call continues even after the application is killed or has timed
+     * out. The adapter then closes the handle, which releases the pin. A caller that cannot be
+     * given an early reply, such as {@code keelfs put}, must not wait indefinitely; its pin is
+     * released with its session.
      */
     Created createUnnamed(Call call, InodeId parent, int mode, int flags) {
         call.beforeWait(WaitRank.OTHER_MOUNT);

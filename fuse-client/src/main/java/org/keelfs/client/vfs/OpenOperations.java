@@ -31,7 +31,10 @@ import org.keelfs.model.InodeId;
 import org.keelfs.namespace.Acl;
 import org.keelfs.namespace.Permissions;
 
-/** open(2) of files. */
+/**
+ * Implements open(2) for files: acquires the lease, handles O_TRUNC, creates the handle, and
+ * decides whether the kernel may use its page cache for that handle.
+ */
 final class OpenOperations {
     private final Leases leases;
 
@@ -75,7 +78,7 @@ final class OpenOperations {
         this.latestLookups = latestLookups;
     }
 
-    /** Whether another mount has removed the last name of a file that is not open here. */
+    /** Returns whether another mount has removed the last link to a file that is not open here. */
     boolean isUnnamed(Attributes attributes) {
         if (attributes.linkCount() > 0 || !attributes.isRegular()) {
             return false;
@@ -142,7 +145,7 @@ final class OpenOperations {
         mask = truncates ? mask | 2 : mask;
         Caller caller = call.caller();
         if (caller.mapped() != null) {
-            // Such capabilities may rest on a check by the kernel.
+            // Ignore such capabilities, because they may depend on a check by the kernel.
             caller = new Caller(caller.uid(), caller.gid(), caller.groups());
         }
         return Permissions.allows(
@@ -178,11 +181,11 @@ final class OpenOperations {
         }
         latestLookups.onOpen(call, state.inode, unnamed);
         if (unnamed) {
-            // Another mount has just replaced the file, and keeps it only for a moment.
+            // Another mount has just replaced the file, and keeps the old inode only briefly.
             try {
                 pins.pin(state);
             } finally {
-                kept.onPinSent(state.inode); // The server may have applied an unanswered pin.
+                kept.onPinSent(state.inode); // Even without a reply, it may be pinned.
             }
         }
         Opened opened = addHandle(call, state, flags, leases.isContended(state.inode));
@@ -202,12 +205,11 @@ final class OpenOperations {
     }
 
     /**
-     * Adds a handle to a locked state. The kernel caches nothing of handles for appending. While a
-     * cached append waits for its lease, the kernel ignores the size in all answers to GETATTR
-     * (FUSE_I_SIZE_UNSTABLE in fs/fuse/file.c), and readers would miss the appends of other mounts.
+     * Adds a handle to a locked state. Handles for appending bypass the page cache: while a cached
+     * append waits for its lease, the kernel ignores the size in all GETATTR replies
+     * (FUSE_I_SIZE_UNSTABLE in fs/fuse/file.c), so readers would miss the appends of other mounts.
      *
-     * @param contended whether several mounts use the file; the kernel then caches nothing of this
-     *     handle
+     * @param contended whether several mounts use the file; the handle then bypasses the page cache
      */
     Opened addHandle(Call call, FileState state, int flags, boolean contended) {
         boolean writes = OpenFlags.writes(flags);
@@ -228,8 +230,9 @@ final class OpenOperations {
     }
 
     /**
-     * Such a handle cannot read or map its pages, so copying its bytes into them is waste. Readers
-     * that open the file meanwhile go past the cache too, and must still be able to map it.
+     * Returns whether a write-only handle for an empty file should bypass the page cache. Such a
+     * handle cannot read or map its pages, so copying its data into them is wasted work. Readers
+     * that open the file in the meantime bypass the cache too, and must still be able to map it.
      */
     private boolean fillsEmptyFile(FileState state, int flags) {
         return (flags & OpenFlags.ACCESS_MASK) == OpenFlags.WRITE_ONLY

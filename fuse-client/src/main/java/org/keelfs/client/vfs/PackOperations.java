@@ -10,7 +10,10 @@ import org.keelfs.client.pack.PackedFiles;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
 
-/** The leases and counts of files for a packer. */
+/**
+ * Gives the packer, which converts chunks to erasure-coded chunks (packs), access to files: it
+ * acquires their leases and updates their counts of allocated sectors.
+ */
 record PackOperations(VfsParts parts, WriteBacks writeBacks, UnaryOperator<InodeId> in)
         implements PackedFiles {
     @Override

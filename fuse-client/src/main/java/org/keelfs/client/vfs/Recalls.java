@@ -27,14 +27,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Prepares a lease for its return: flushes bytes, sends sizes, pins open files, and empties caches.
+ * Does the work needed before a recalled lease can be returned to the server: flushes dirty data,
+ * sends the file's size, pins open files, and invalidates caches. It also cleans up, and reports
+ * lost data, when a lease is lost instead of returned.
  */
 final class Recalls implements RecallTarget {
     private static final Logger LOG = LoggerFactory.getLogger(Recalls.class);
 
     /**
-     * Small files are at the nodes after a round trip. If some take longer, their sizes are sent
-     * one by one.
+     * How long to wait for a joint flush. Small files reach the nodes within a round trip; if some
+     * take longer, their sizes are sent individually.
      */
     private static final long TOGETHER_MS = 100;
 
@@ -71,7 +73,10 @@ final class Recalls implements RecallTarget {
         this.lostFiles = new LostFiles(cache, data);
     }
 
-    /** Under READ, programs could store into pages of a writable handle without a WRITE lease. */
+    /**
+     * Keeps no lease on a file that is open for writing. Under READ, applications could modify the
+     * pages of a writable handle without a WRITE lease.
+     */
     @Override
     public LeaseMode modeToKeep(InodeId inode, LeaseMode keep) {
         FileState state = states.ifPresent(inode);
@@ -129,7 +134,8 @@ final class Recalls implements RecallTarget {
             request.setInDoubt(doubt);
         }
         if (keep == LeaseMode.NONE) {
-            // This comes before the return: another mount may change names right after it.
+            // This must precede the return, because another mount may change directory entries
+            // right after it.
             kernelNames.takeBack(inode);
             pinIfOpen(inode);
         }
@@ -145,7 +151,8 @@ final class Recalls implements RecallTarget {
     }
 
     /**
-     * Waits for the file's lock only under WRITE. Under READ the mount owns nothing of the file.
+     * Gives up this mount's ownership of a file. Waits for the file's lock only under WRITE,
+     * because under READ the mount owns nothing of the file.
      *
      * @return whether the nodes are known to hold nothing beyond the end of the file
      */
@@ -178,7 +185,10 @@ final class Recalls implements RecallTarget {
         }
     }
 
-    /** No other mount can have written in between, so the bytes in memory are still good. */
+    /**
+     * Makes the cached data usable again. It is still valid because no other mount can have written
+     * in between.
+     */
     @Override
     public void onReadKept(InodeId inode) {
         CachedInode known = cache.inode(inode);
@@ -194,9 +204,9 @@ final class Recalls implements RecallTarget {
     }
 
     /**
-     * Writes the bytes, then size and times. Returns false when refused bytes were dropped. Throws
-     * when the bytes stay: the nodes or the server did not answer, an outcome is unknown, or the
-     * bytes wait for space.
+     * Writes the dirty data, then the size and timestamps. Returns false if data was refused and
+     * dropped. Throws if the data is kept, which happens when the nodes or the server did not
+     * respond, an outcome is unknown, or the data is waiting for space.
      */
     private boolean flush(InodeId inode) {
         boolean well = true;
@@ -221,8 +231,8 @@ final class Recalls implements RecallTarget {
     }
 
     /**
-     * Drops refused bytes if their writer has got ENOSPC too. So another mount can remove a file
-     * that fills the nodes. Other bytes wait for space.
+     * Drops refused data if the writing application has also received ENOSPC, so that another mount
+     * can remove a file that fills the nodes. Other data keeps waiting for space.
      */
     private boolean tryDrop(InodeId inode, FsException refusal) {
         try (FileState state = access.lock(inode)) {
@@ -246,23 +256,27 @@ final class Recalls implements RecallTarget {
         }
     }
 
-    /** A missing answer is no refusal, so nothing is lost. */
+    /**
+     * Returns whether an error is a definite refusal. A missing reply is not, so nothing is dropped
+     * for it.
+     */
     private static boolean isRefusal(FsException e) {
         return e.errno() != Errno.EIO && e.errno() != Errno.EINTR;
     }
 
-    /** Drops all bytes of an inode. fsync(2) reports when some were not written. */
+    /** Drops all buffered data of an inode. If some was dirty, fsync(2) reports the loss. */
     private void abandon(InodeId inode, Errno errno, @Nullable String why) {
         if (data.isDirty(inode)) {
-            // First the error: an fsync(2) in between must find the bytes or the error.
+            // Record the error first, so that a concurrent fsync(2) finds either the data or the
+            // error.
             reportLoss(inode, errno, "bytes that were not yet written are lost: " + why);
         }
         boolean _ = data.abandon(inode);
     }
 
     /**
-     * Without a lease, only a pin keeps an open file alive when another mount removes its last
-     * name.
+     * Pins a file if it is open. Without a lease, only a pin keeps an open file alive when another
+     * mount removes its last link.
      */
     void pinIfOpen(InodeId inode) {
         openPins.pinIfOpen(List.of(inode));
@@ -293,8 +307,8 @@ final class Recalls implements RecallTarget {
     }
 
     /**
-     * Whether a file has neither a name nor a handle, so that no program can miss its data. Its
-     * last close may have reached the server just before a suspension or a restart.
+     * Returns whether a file has neither a link nor a handle, so that no application can miss its
+     * data. Its last close may have reached the server just before a suspension or a restart.
      */
     private boolean isUnreachable(FileState state) {
         return !state.handles.isOpen()
@@ -303,10 +317,10 @@ final class Recalls implements RecallTarget {
     }
 
     /**
-     * A suspension has ended the lease. Never waits.
+     * Cleans up after a lease was broken while the session was suspended. Never blocks.
      *
      * @param whole see {@link LostFiles#keep}
-     * @return whether unsent bytes or a size are lost with it
+     * @return whether dirty data or a pending size is lost with the lease
      */
     boolean onBroken(InodeId inode, boolean whole) {
         boolean lost = false;

@@ -5,9 +5,9 @@ import org.keelfs.client.api.AttributeChange;
 import org.keelfs.model.Attributes;
 
 /**
- * Attribute changes of working directories and open pipes without a name. The kernel does not
- * report their use, so the server has forgotten them. Their attributes live in this mount alone.
- * The kernel has checked the caller's rights.
+ * Applies attribute changes to removed inodes that are still in use, such as a working directory or
+ * an open pipe. The kernel does not report their use, so the server has already forgotten them, and
+ * their attributes exist only in this mount. The kernel has checked the caller's permissions.
  */
 final class RemovedInodes {
     private static final int SETUID_SETGID = 06000;

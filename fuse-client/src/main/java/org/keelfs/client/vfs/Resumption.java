@@ -16,12 +16,15 @@ import org.keelfs.model.InodeId;
 import org.keelfs.namespace.WriteBackCommand;
 
 /**
- * Resumes a suspended session (docs/design/suspension.md): asks the server what other hosts have
- * done meanwhile, and passes the conflicts to {@link LostChanges}. Programs wait until the end, and
- * may hold the locks of their files, so no step takes one.
+ * Resumes a suspended session (docs/design/suspension.md). It asks the server what other hosts have
+ * changed during the suspension, and passes the conflicts to {@link LostChanges}. Applications are
+ * blocked until it finishes and may hold the locks of their files, so no step takes such a lock.
  */
 record Resumption(VfsParts parts, LeaseReturns returns, LockedInodes locks, LostChanges lost) {
-    /** Returns early when the server has changed. The next attempt begins from the start. */
+    /**
+     * Runs the resumption. Returns early if the server has changed, in which case the next attempt
+     * starts from the beginning.
+     */
     void run(RestartedServer server) {
         Set<InodeId> queued =
                 parts.writer().queued().stream()
@@ -55,7 +58,7 @@ record Resumption(VfsParts parts, LeaseReturns returns, LockedInodes locks, Lost
                         lost.refresh(inode);
                     }
                 });
-        // The sender may have taken the last answer since.
+        // The command sender may have processed the last reply in the meantime.
         queued.stream().filter(inode -> !parts.writer().isPending(inode)).forEach(lost::refresh);
         server.resume(
                 needed.stream()
@@ -67,10 +70,11 @@ record Resumption(VfsParts parts, LeaseReturns returns, LockedInodes locks, Lost
     }
 
     /**
-     * A write-back belongs to the data of its file, and conflicts only with other data. Any other
-     * command conflicts with every change of an inode that it changes. For a directory that
-     * includes unrelated names: another host may have taken and released a lock by name, which
-     * leaves no other trace.
+     * Returns whether a queued command conflicts with what other hosts have done. A write-back
+     * belongs to its file's data, and conflicts only with other data. Any other command conflicts
+     * with every change to an inode that it modifies. For a directory this includes unrelated
+     * entries, because another host may have taken and released a lock by creating and removing a
+     * name, which leaves no other trace.
      */
     private static boolean hasConflict(
             QueuedCommand queued, Function<InodeId, LeaseVerdict> verdictOf) {

@@ -25,11 +25,14 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.wire.proto.MetadataProto.StatfsReply;
 
-/** Space and holes: statfs(2), fallocate(2), and lseek(2) with SEEK_DATA or SEEK_HOLE. */
+/**
+ * Implements the calls that concern space and holes: statfs(2), fallocate(2), and lseek(2) with
+ * SEEK_DATA or SEEK_HOLE.
+ */
 final class SpaceOperations {
     /**
-     * statfs(2) is answered from memory for this long: df and shells ask often, and the answer
-     * changes slowly.
+     * How long the result of statfs(2) is cached. df and shells call it often, and it changes
+     * slowly.
      */
     private static final long STATFS_VALID_NS = 1_000_000_000L;
 
@@ -157,7 +160,7 @@ final class SpaceOperations {
         }
         FileState state = states.ifPresent(inode);
         if (state != null && state.mayHaveDirtyPages()) {
-            kernel.invalidateData(inode, 0, 0); // The kernel first sends what programs stored.
+            kernel.invalidateData(inode, 0, 0); // Writes back dirty mapped pages first.
         }
         try (InodeUse use = access.use(call, inode, LeaseMode.READ, false)) {
             long size = use.attributes(call).size();

@@ -39,11 +39,16 @@ import org.keelfs.namespace.UnlinkCommand;
 import org.keelfs.wire.CommandCodec;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 
-/** unlink, rmdir and rename, and the fate of an inode that loses a name. */
+/**
+ * Implements unlink, rmdir and rename. A command is applied locally if its directories are
+ * delegated to this mount, and is otherwise sent to the server. An inode that loses its last link
+ * while it is open, or might be opened shortly, is pinned at the server so that it outlives its
+ * directory entry.
+ */
 final class UnlinkRenameOperations {
     /**
-     * A file of this mount that is removed sooner, or together with many others, is unlikely to be
-     * bind-mounted, and so is not worth a pin.
+     * A file created by this mount that is removed within this time, or together with many others,
+     * is unlikely to be bind-mounted and is therefore not worth a pin.
      */
     private static final long TEMPORARY_NS = 5_000_000_000L;
 
@@ -137,8 +142,9 @@ final class UnlinkRenameOperations {
     }
 
     /**
-     * Decides a command here that removes a name of {@code victim}. An open victim is pinned first,
-     * and its state is locked meanwhile. Null when the server must decide.
+     * Tries to apply locally a command that removes a link to {@code victim}. An open victim is
+     * pinned first, and its state is locked during the command. Returns null if the server must
+     * decide.
      */
     private @Nullable CommandOutcome tryRemoveLocally(
             Call call,
@@ -193,27 +199,31 @@ final class UnlinkRenameOperations {
     }
 
     /**
-     * Whether the file may stay for a moment. A file that fills the nodes must not: it is removed
-     * to make room. The link count says nothing while the server decides: other mounts may remove
-     * the other names, and a program here may open the file meanwhile.
+     * Returns whether a removed file may be kept for a grace period. A file that fills the nodes
+     * must not be, because it is removed to free space. The link count is irrelevant while the
+     * server decides, because other mounts may remove the other links, and a local application may
+     * open the file in the meantime.
      */
     private boolean mayKeep(@Nullable Attributes victim) {
         return victim != null && victim.isRegular() && data.failure(victim.inode()) != Errno.ENOSPC;
     }
 
     /**
-     * Whether another mount may need bytes or times that only this mount has. Such a mount may have
-     * the file open after its last name is gone, and only the server knows that. The state is
-     * locked.
+     * Returns whether another mount may need data or timestamps that only this mount has. Such a
+     * mount may have the file open after its last link is gone, which only the server knows. The
+     * caller has locked the state.
      */
     private boolean otherMountsMayNeedUnsent(FileState state, Attributes victim) {
-        // An access time does not count: rm(1) has just listed each directory that it removes.
+        // A pending access time is ignored, because rm(1) has just listed each directory that it
+        // removes.
         OwnedFile file = state.ownedOrNull();
         boolean unsent = data.isDirty(victim.inode()) || (file != null && file.hasUnsent());
         return unsent && !state.isMadeHere();
     }
 
-    /** Forgets the inode that a command decided here has ended. Returns the outcome. */
+    /**
+     * Forgets the inode that a locally applied command has deleted, if any. Returns the outcome.
+     */
     private @Nullable CommandOutcome onRemovedLocally(
             @Nullable CommandOutcome outcome, @Nullable Attributes lookedUp) {
         InodeId gone = outcome == null ? null : outcome.gone();
@@ -238,9 +248,9 @@ final class UnlinkRenameOperations {
     }
 
     /**
-     * Adds a command that pins the victim if it is open here, so that it outlives its name.
+     * Adds a command that pins the victim if it is open here, so that it outlives its last link.
      *
-     * @param keeps whether to keep the file open for a moment ({@link UnlinkGrace})
+     * @param keeps whether to keep the file open for a grace period ({@link UnlinkGrace})
      */
     private boolean pinIfOpen(
             @Nullable Attributes victim, boolean keeps, List<IssuedCommand> commands) {
@@ -261,10 +271,10 @@ final class UnlinkRenameOperations {
     }
 
     /**
-     * Forgets the inode that the server has ended. Only the outcome names this inode: another mount
-     * may have changed the name since the lookup.
+     * Forgets the inode that the server has deleted. Only the outcome identifies this inode,
+     * because another mount may have changed the directory entry since the lookup.
      *
-     * @param pinned whether the batch had a pin of {@code lookedUp}
+     * @param pinned whether the batch included a pin of {@code lookedUp}
      */
     private void onRemoved(CommandOutcome done, @Nullable Attributes lookedUp, boolean pinned) {
         InodeId gone = done.gone();
@@ -280,10 +290,10 @@ final class UnlinkRenameOperations {
     }
 
     /**
-     * The answer may come long after the caller has given up, and after the unpin of the victim.
-     * Takes no lock.
+     * Records the pins that a reply confirms. The reply may arrive long after the caller has given
+     * up, and after the victim was unpinned. Takes no lock.
      *
-     * @param pinned whether the batch has a pin of {@code lookedUp}
+     * @param pinned whether the batch includes a pin of {@code lookedUp}
      */
     private void notePins(SubmitReply reply, @Nullable InodeId lookedUp, boolean pinned) {
         if (pinned && lookedUp != null) {
@@ -293,8 +303,8 @@ final class UnlinkRenameOperations {
     }
 
     /**
-     * Notes a pinned file that has lost its last name. The command itself pins a file that has come
-     * under the name since the lookup.
+     * Records a pinned file that has lost its last link. If the name has come to refer to a
+     * different file since the lookup, the command itself pins that file.
      */
     private void notePin(CommandOutcome done, @Nullable InodeId lookedUp) {
         if (done.unlinked() != null
@@ -373,7 +383,7 @@ final class UnlinkRenameOperations {
         }
     }
 
-    /** A file replaces another one only when its bytes are stored (decision 0125). */
+    /** Renames a file. If it replaces another file, its data is stored first (decision 0125). */
     private void storeAndRename(
             Call call,
             RenameCommand command,
@@ -400,8 +410,8 @@ final class UnlinkRenameOperations {
     }
 
     /**
-     * Renames a file without a wait for its bytes. Returns false, and changes nothing, when space
-     * is short, or when another mount has taken the name since its lookup.
+     * Renames a file without waiting for its data to be stored. Returns false, and changes nothing,
+     * if space is short or if another mount has taken the new name since its lookup.
      */
     private boolean tryRenameToFreeName(
             Call call,
@@ -483,8 +493,8 @@ final class UnlinkRenameOperations {
     }
 
     /**
-     * Enters a rename that the server has decided into the caches. Only the outcome counts: another
-     * mount may have changed both names since they were looked up.
+     * Updates the caches after the server has executed a rename. Only the outcome can be trusted,
+     * because another mount may have changed both entries since they were looked up.
      */
     private void noteRenamed(
             RenameCommand rename, CommandOutcome done, DirectoryChange from, DirectoryChange to) {
@@ -498,7 +508,8 @@ final class UnlinkRenameOperations {
                 learnParent(done.inode(), rename.oldParent());
             }
         } else if (!moved.isDirectory() && moved.linkCount() > 1) {
-            // Nothing has changed if both names are links of this file. The outcome does not tell.
+            // If both names are links to this file, the rename has changed nothing, and the
+            // outcome does not show whether that is the case.
             from.forgetWithPosition(rename.oldName());
             to.forgetWithPosition(rename.newName());
         } else {

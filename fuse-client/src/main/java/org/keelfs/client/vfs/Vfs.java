@@ -62,9 +62,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The core of a mount: POSIX operations over leases, caches, the metadata session and the data
- * path. Translates inode numbers (the kernel knows the root as 1), and leaves the work to the other
- * classes of this package.
+ * The core of a mount, which implements the POSIX operations on top of leases, caches, the metadata
+ * session and the data path. This class wires those parts together, translates inode numbers (the
+ * kernel knows the root as 1), and delegates each call to another class of this package.
  */
 public final class Vfs implements FileSystem {
     private static final Logger LOG = LoggerFactory.getLogger(Vfs.class);
@@ -113,9 +113,9 @@ public final class Vfs implements FileSystem {
     private final FileWriters writers;
 
     /**
-     * @param session open
-     * @param notifier runs invalidations of the kernel's caches, apart from the threads that serve
-     *     the kernel
+     * @param session an open session
+     * @param notifier runs invalidations of the kernel's caches, separately from the threads that
+     *     serve the kernel
      */
     public Vfs(
             MetadataSession session,
@@ -213,7 +213,10 @@ public final class Vfs implements FileSystem {
                 kernel);
     }
 
-    /** Sends what the mount decides itself. A thread must run this until the mount ends. */
+    /**
+     * Returns the task that sends locally applied commands to the server. A thread must run it for
+     * the lifetime of the mount.
+     */
     public Runnable sender() {
         return sender;
     }
@@ -230,7 +233,7 @@ public final class Vfs implements FileSystem {
         return recalls.conflicts;
     }
 
-    /** Resumes the session that this server has suspended. Waits. */
+    /** Resumes the session that this server has suspended. Blocks. */
     public void resume(RestartedServer server) {
         resumption.run(server);
         server.provisionalPins().forEach(kept::onPinSent);
@@ -240,14 +243,14 @@ public final class Vfs implements FileSystem {
         return permissions;
     }
 
-    /** Returns the leases that the server recalls, or that the unmount ends. */
+    /** Provides the component that returns leases when the server recalls them, or at unmount. */
     public LeaseReturns leaseReturns() {
         return leaseReturns;
     }
 
     /**
-     * Sends sizes and times that no write-back takes along, closes removed files, and pins open
-     * ones. Called about every second.
+     * Sends the sizes and timestamps that no write-back carries along, closes removed files, and
+     * pins open ones. Called about once per second.
      */
     public void sendSettled() {
         kernelNames.sweep();
@@ -271,14 +274,15 @@ public final class Vfs implements FileSystem {
         return ahead;
     }
 
-    /** Saves all changes when the mount ends. */
+    /** Returns an object that saves all changes at unmount. */
     public FinalFlush finalFlush() {
         return new FinalFlush(writer, data, states, sizes, kernel);
     }
 
     /**
-     * The session is gone. Cached state is void, and unwritten data is lost and reported. Never
-     * waits: the user of a file may be waiting for the server, which answers only the next session.
+     * Handles the loss of the session: cached state becomes invalid, and dirty data is lost and
+     * reported. Never blocks, because a thread that uses a file may be waiting for the server,
+     * which will reply only in the next session.
      */
     public void onSessionLost() {
         List<InodeId> held = leases.onSessionLost();
@@ -293,12 +297,15 @@ public final class Vfs implements FileSystem {
         cache.clear();
     }
 
-    /** Makes the kernel ask again for the attributes of every inode. Never waits for a request. */
+    /** Invalidates the kernel's cached attributes of every inode. Never waits for a request. */
     public void invalidateAllAttributes() {
         leases.held().forEach(kernel::invalidateAttributes);
     }
 
-    /** The host was suspended. The kernel must ask again before it shows cached state. */
+    /**
+     * Called after the host was suspended. Makes the kernel revalidate its cached state before it
+     * uses it.
+     */
     public void onSuspended() {
         for (InodeId inode : leases.held()) {
             notifier.execute(() -> kernel.invalidateAttributes(inode));
@@ -306,19 +313,24 @@ public final class Vfs implements FileSystem {
         }
     }
 
-    /** {@link CopyOperations#cloneFile}, for the snapshot of a block device. */
+    /**
+     * Clones a file with {@link CopyOperations#cloneFile}, to take a snapshot of a block device.
+     */
     public void cloneFile(Call call, InodeId source, InodeId target) {
         copies.cloneFile(call, source, target);
     }
 
-    /** Makes a file a shared block device, or ends all its SHARED epochs and makes it a file. */
+    /**
+     * Turns a file into a shared block device, or ends all its SHARED epochs and turns it back into
+     * an ordinary file.
+     */
     public void setShared(Call call, InodeId inode, boolean shared) {
         copies.setShared(call, inode, shared);
     }
 
-    // ---- numbers ----
+    // ---- inode numbers ----
 
-    /** The server's number of an inode that the kernel names. */
+    /** Translates the kernel's number of an inode to the server's. */
     public InodeId in(InodeId nodeid) {
         return nodeid.equals(InodeId.ROOT) ? root : MovedFiles.withoutAlias(nodeid);
     }
@@ -340,7 +352,7 @@ public final class Vfs implements FileSystem {
         return new AttributesAnswer(out(a), reader.validNs(a));
     }
 
-    // ---- names ----
+    // ---- directory entries ----
 
     @Override
     public Entry lookup(Call call, InodeId parent, Name name) {
@@ -438,8 +450,8 @@ public final class Vfs implements FileSystem {
         if (change.size() == null) {
             ahead.beforeChange(call, in(inode));
         }
-        // The kernel takes the answer to SETATTR even when a newer invalidation has overtaken
-        // it.
+        // Allow no caching, because the kernel accepts a SETATTR reply even if a newer
+        // invalidation has overtaken it.
         return new AttributesAnswer(out(attributes.set(jobs.admit(call), in(inode), change)), 0);
     }
 
@@ -571,11 +583,12 @@ public final class Vfs implements FileSystem {
     }
 
     /**
-     * The kernel expected another end of the file for this append. So its size is wrong, and so are
-     * its pages at the old and the new place. An invalidation also makes the kernel ignore the size
-     * in a GETATTR answer that is on its way. A direct write is therefore answered after the
-     * invalidation. A buffered write keeps its page locked until its answer. A buffered append
-     * comes only from programs that set O_APPEND after open(2).
+     * Invalidates the kernel's cache after an append landed at a different offset than the kernel
+     * expected. Its size is then wrong, and so are its pages at the old and the new offset. An
+     * invalidation also makes the kernel ignore the size in a GETATTR reply that is in flight, so a
+     * direct write gets its reply only after the invalidation. A buffered write cannot wait,
+     * because it keeps its page locked until its reply. Buffered appends come only from
+     * applications that set O_APPEND after open(2).
      */
     private void onMovedAppend(Call call, InodeId inode, long handle) {
         FileState state = states.ifPresent(in(inode));

@@ -4,9 +4,9 @@ import org.keelfs.client.api.AccessRule;
 import org.keelfs.client.job.Jobs;
 
 /**
- * The options of a mount that its core obeys.
+ * The mount options that affect {@link Vfs}.
  *
- * @param syncClose whether close(2) stores a written file
- * @param jobs tells the job of each caller, and whether it is stopped
+ * @param syncClose whether close(2) writes back a modified file
+ * @param jobs identifies the job of each caller, and whether it is stopped
  */
 public record VfsOptions(AccessRule accessRule, boolean syncClose, Jobs jobs) {}

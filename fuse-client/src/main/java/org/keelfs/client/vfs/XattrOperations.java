@@ -25,7 +25,10 @@ import org.keelfs.namespace.SetAttributesCommand;
 import org.keelfs.namespace.SetXattrCommand;
 import org.keelfs.namespace.Xattrs;
 
-/** Extended attributes. They come with the inode, and commands change them. */
+/**
+ * Implements extended attributes. They are fetched and cached with the inode, and changed by
+ * metadata commands.
+ */
 final class XattrOperations {
     private final NamespaceWriter writer;
     private final MetadataCache cache;
@@ -85,8 +88,8 @@ final class XattrOperations {
     }
 
     /**
-     * False when the cached inode shows that the file has no capabilities. The caller uses the
-     * lease.
+     * Returns false if the cached inode shows that the file has no capabilities. The caller is
+     * using the lease.
      */
     boolean mayHaveCapabilities(InodeId inode) {
         CachedInode known = cache.inode(inode);
@@ -95,8 +98,9 @@ final class XattrOperations {
     }
 
     /**
-     * Removes the capabilities of a program before a write. Only this command lets each writer do
-     * so, and it clears setuid too. The caller uses no lease: the server may be asked.
+     * Removes the capabilities of an executable before a write. This command is the only one that
+     * lets any writer do so, and it also clears setuid. The caller must not be using a lease,
+     * because the call may go to the server.
      */
     void dropCapabilities(Call call, InodeId inode) {
         if (reader.xattrs(call, inode).containsKey(Xattrs.CAPABILITY)) {
@@ -115,7 +119,10 @@ final class XattrOperations {
         }
     }
 
-    /** The server's answer has no xattrs, so the inode is read again when needed. */
+    /**
+     * Submits a command to the server. The reply contains no xattrs, so the cached inode is dropped
+     * and read again when needed.
+     */
     private void submit(Call call, InodeId inode, IssuedCommand command) {
         call.beforeWait(WaitRank.OTHER_MOUNT);
         try (NamespaceWriter.PendingChange _ = writer.change(List.of(inode))) {

@@ -11,17 +11,20 @@ import org.keelfs.base.FsException;
 import org.keelfs.model.Name;
 
 /**
- * A path below the top of a tree. A directory sorts directly before its contents.
+ * A path relative to the top of a tree. A directory sorts immediately before its contents.
  *
- * @param raw one char for each byte, because names need not be UTF-8. Empty for the top
+ * @param raw the path with one char per byte, because names need not be UTF-8; empty for the top
  */
 public record EntryPath(String raw) implements Comparable<EntryPath> {
     public static final EntryPath TOP = new EntryPath("");
 
-    /** Four times PATH_MAX. The {@link #steps} of such a path take 64 MiB at most. */
+    /**
+     * Limit on the length of a path, four times PATH_MAX. The {@link #steps} of such a path take at
+     * most 64 MiB.
+     */
     private static final int BYTES_MAX = 16 << 10;
 
-    /** Reads a path from outside. Refuses each path that could leave the tree. */
+    /** Parses an untrusted path. Rejects any path that could escape from the tree. */
     public static EntryPath parse(String raw) {
         FsException.require(!raw.startsWith("/"), Errno.EINVAL, "the path is absolute");
         FsException.require(raw.indexOf(0) < 0, Errno.EINVAL, "the path has a NUL");
@@ -110,12 +113,15 @@ public record EntryPath(String raw) implements Comparable<EntryPath> {
         return new EntryPath((isTop() ? "" : raw + "/") + raw(name.bytes()));
     }
 
-    /** This path as text, behind the path of the top of its tree. */
+    /** Returns this path as text, appended to the path of the top of its tree. */
     public String below(String top) {
         return isTop() ? top : (top.endsWith("/") ? top : top + "/") + this;
     }
 
-    /** The paths from the first name down to this path. Empty for the top. */
+    /**
+     * Returns all prefixes of this path, from its first component to the path itself. The list is
+     * empty for the top.
+     */
     public List<EntryPath> steps() {
         var steps = new ArrayList<EntryPath>();
         for (EntryPath at = this; !at.isTop(); at = at.parent()) {

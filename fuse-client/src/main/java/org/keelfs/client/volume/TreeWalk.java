@@ -11,8 +11,8 @@ import org.keelfs.model.Attributes;
 import org.keelfs.model.Name;
 
 /**
- * Visits a tree in pre-order, and follows no symbolic link. It keeps one page of names for each
- * level. Used by one thread.
+ * Visits a tree in pre-order, without following symbolic links. It keeps only one page of directory
+ * entries per level in memory. Used by one thread.
  */
 public final class TreeWalk {
     private final Volume volume;
@@ -32,8 +32,8 @@ public final class TreeWalk {
     }
 
     /**
-     * The next entry, or null at the end. A directory is listed only after its visit. A listed name
-     * that no lookup finds is a failure with ESTALE.
+     * Returns the next entry, or null at the end. A directory is listed only after it has been
+     * visited. A listed entry that the lookup does not find is reported as a failure with ESTALE.
      */
     public @Nullable Visit next() {
         if (top instanceof Attributes first) {
@@ -70,8 +70,8 @@ public final class TreeWalk {
     }
 
     /**
-     * Sorts a failure in a live tree: a lack of rights runs the action, a removed inode is ignored,
-     * and all else is thrown.
+     * Handles a failure while walking a live tree: a permission error runs the action, a removed
+     * inode is ignored, and anything else is thrown.
      */
     public static void skipIfRefused(FsException failure, Runnable onRefused) {
         switch (failure.errno()) {

@@ -23,23 +23,26 @@ import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
-/** A directory of a volume, and the paths below it. Never follows a symbolic link. Thread-safe. */
+/**
+ * Gives commands path-based access to the tree below one directory of a volume, on top of the
+ * inode-based {@code FileSystem} interface. Never follows a symbolic link. Thread-safe.
+ */
 public record Volume(FileSystem files, Call call, InodeId top) {
-    /** The umask or a default ACL takes bits away. */
+    /** Mode of new directories, before the umask or a default ACL removes bits. */
     private static final int DIRECTORY_MODE = 0777;
 
-    /** As many as the server sends at a time. */
+    /** Directory entries per page; as many as the server sends in one reply. */
     private static final int PAGE_NAMES = 512;
 
     /**
-     * The settings of a session that goes through many files. The write-back starts early, so
-     * little is left for the end.
+     * Settings for a session that processes many files. Write-back starts early, so that little is
+     * left to do at the end.
      */
     public static final Map<String, String> SETTINGS =
             Map.of("noatime", "true", "inodes-max", "40000", "dirty-age", "300ms");
 
     /**
-     * @param position of the next name
+     * @param position the directory position of the next entry
      */
     private record PageName(Name name, long position) {}
 
@@ -59,8 +62,8 @@ public record Volume(FileSystem files, Call call, InodeId top) {
     }
 
     /**
-     * The entry of a directory, or null. The file system may forget the inode afterwards, so a long
-     * walk takes no memory.
+     * Looks up a directory entry, or returns null. The file system may forget the inode afterwards,
+     * so that a long walk does not accumulate memory.
      */
     public @Nullable Attributes find(InodeId parent, Name name) {
         Attributes found = lookup(parent, name);
@@ -71,8 +74,8 @@ public record Volume(FileSystem files, Call call, InodeId top) {
     }
 
     /**
-     * The entry of a directory, or null. Unlike {@link #find}, it is safe while the inode is open,
-     * or known to a kernel.
+     * Looks up a directory entry, or returns null. Unlike {@link #find}, this is safe while the
+     * inode is open or known to a kernel.
      */
     public @Nullable Attributes lookup(InodeId parent, Name name) {
         try {
@@ -85,7 +88,7 @@ public record Volume(FileSystem files, Call call, InodeId top) {
         }
     }
 
-    /** Null: the path does not exist. */
+    /** Returns the attributes at a path, or null if it does not exist. */
     public @Nullable Attributes find(EntryPath path) {
         Attributes at = attributes(top);
         for (EntryPath step : path.steps()) {
@@ -111,7 +114,7 @@ public record Volume(FileSystem files, Call call, InodeId top) {
         return requireDirectory(get(path), path);
     }
 
-    /** The directory at a path. Makes those that are missing. */
+    /** Returns the directory at a path, creating any missing directories. */
     public InodeId makeDirectories(EntryPath path) {
         InodeId at = top;
         for (EntryPath step : path.steps()) {
@@ -121,8 +124,8 @@ public record Volume(FileSystem files, Call call, InodeId top) {
     }
 
     /**
-     * The entry of this name, of any type. Makes a directory if there is none. Another host may do
-     * so at the same time.
+     * Returns the entry with this name, whatever its type, or creates a directory if there is none.
+     * Tolerates another host creating it at the same time.
      */
     public Attributes findOrMakeDirectory(InodeId parent, Name name, int mode) {
         if (lookup(parent, name) instanceof Attributes found) {
@@ -176,8 +179,8 @@ public record Volume(FileSystem files, Call call, InodeId top) {
     /**
      * Begins a walk at a file or a directory.
      *
-     * @param onFailure gets each directory that cannot be listed or searched, and each listed name
-     *     that is gone. The walk goes on unless it throws
+     * @param onFailure receives each directory that cannot be listed or searched, and each listed
+     *     entry that has disappeared. The walk continues unless it throws
      */
     public TreeWalk walk(Attributes from, BiConsumer<EntryPath, FsException> onFailure) {
         return new TreeWalk(this, from, onFailure);
@@ -202,7 +205,10 @@ public record Volume(FileSystem files, Call call, InodeId top) {
         }
     }
 
-    /** The next names behind a position, without "." and "..". Empty at the end. */
+    /**
+     * Returns the next page of entries after a position, without "." and "..". The page is empty at
+     * the end of the directory.
+     */
     private List<PageName> page(InodeId directory, long position) {
         var page = new ArrayList<PageName>();
         long handle = files.openDirectory(call, directory, OpenFlags.READ_ONLY).handle();
@@ -236,7 +242,10 @@ public record Volume(FileSystem files, Call call, InodeId top) {
         return xattrs;
     }
 
-    /** Whether the caller may give files away, and needs no permission bits. */
+    /**
+     * Returns whether the caller may change the owner of files, and is exempt from permission
+     * checks.
+     */
     public boolean isPrivileged() {
         return !files.rights().isLimited() && (files.rights().isPerson() || call.caller().isRoot());
     }
@@ -247,8 +256,8 @@ public record Volume(FileSystem files, Call call, InodeId top) {
     }
 
     /**
-     * Gives the owner all rights on a file, if the caller needs them and is that owner. Returns
-     * whether the mode has changed.
+     * Gives the owner read and write permission on a file, and also search permission on a
+     * directory, if the caller needs them and is that owner. Returns whether the mode has changed.
      */
     public boolean openUp(Attributes file) {
         int rights = file.isDirectory() ? 0700 : 0600;

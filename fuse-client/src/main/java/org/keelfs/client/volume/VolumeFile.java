@@ -17,7 +17,7 @@ public record VolumeFile(FileSystem files, Call call, InodeId inode, long handle
      * position.
      */
     public void writeFully(long offset, ByteBuffer bytes) {
-        // A write is short at the end of a quota. The next one throws.
+        // A write that reaches a quota limit is short. The next one throws.
         for (int done = 0; done < bytes.remaining(); ) {
             ByteBuffer rest = bytes.slice(bytes.position() + done, bytes.remaining() - done);
             done +=
@@ -38,7 +38,7 @@ public record VolumeFile(FileSystem files, Call call, InodeId inode, long handle
         var _ = files.setAttributes(call, inode, AttributeChange.ofSize(size, handle));
     }
 
-    /** Makes the file and all earlier changes of names durable. */
+    /** Makes the file and all earlier changes to directory entries durable. */
     public void fsync() {
         files.fsync(call, inode, handle, false);
     }

@@ -33,12 +33,12 @@ public final class VolumeFiles {
     private static final int BLOCK_BYTES = 1 << 20;
     private static final int O_RDONLY = 0;
 
-    /** The umask or a default ACL takes bits away. */
+    /** Mode of new directories, before the umask or a default ACL removes bits. */
     private static final int DIRECTORY_MODE = 0777;
 
     /**
-     * Java puts this character in the place of every byte that is not UTF-8. Different names would
-     * become the same.
+     * The character that Java substitutes for every byte that is not valid UTF-8. Paths that
+     * contain it are rejected, because different names would become identical.
      */
     private static final char UNDECODED = '\uFFFD';
 
@@ -77,7 +77,10 @@ public final class VolumeFiles {
                 StandardCharsets.US_ASCII);
     }
 
-    /** The entries of a directory by name, or the file itself. */
+    /**
+     * Returns the entries of a directory sorted by name, or the file itself if the path is not a
+     * directory.
+     */
     public List<Listed> list(String path) {
         Attributes at = attributes(path);
         if (!at.isDirectory()) {
@@ -95,9 +98,10 @@ public final class VolumeFiles {
     }
 
     /**
-     * Copies the content of a file out, and checks the SHA-256 of its packs.
+     * Copies a file's contents to a channel, and verifies the SHA-256 of its erasure-coded chunks
+     * (packs).
      *
-     * @param onCopied gets the number of bytes so far
+     * @param onCopied receives the number of bytes copied so far
      */
     public void read(String path, WritableByteChannel to, Packer packer, LongConsumer onCopied)
             throws IOException {
@@ -133,8 +137,8 @@ public final class VolumeFiles {
     }
 
     /**
-     * Stores a file, and makes its directories if need be. The file gets its name when all of it is
-     * durable, and replaces an older one.
+     * Stores a file, creating its directories if necessary. The file gets its name only when all of
+     * it is durable, and then replaces any older file.
      *
      * @param mode permission bits of the file
      */
@@ -157,7 +161,8 @@ public final class VolumeFiles {
                 && older.isDirectory()) {
             throw new FsException(Errno.EISDIR, path + " is a directory");
         }
-        // New directories would pass on the same group and default ACL. So they can come last.
+        // The missing directories can be created last, because they would pass on the same group
+        // and default ACL.
         try (VolumeFile file = volume.createUnnamed(parent, mode)) {
             filler.fill(file);
             file.fsync();
@@ -166,7 +171,8 @@ public final class VolumeFiles {
     }
 
     /**
-     * Makes the directories of a relative path, and names the file. A failure removes them again.
+     * Creates the directories of a relative path, and links the file there. After a failure the new
+     * directories are removed.
      */
     private void nameBelow(InodeId inode, InodeId parent, List<Name> rest, String path) {
         Name name = rest.getFirst();
@@ -205,11 +211,14 @@ public final class VolumeFiles {
             files.unlink(call, parent, temporary);
             throw e;
         }
-        // Without a handle: the user may lack the right to read the directory.
+        // Use no handle, because the user may lack permission to read the directory.
         files.fsyncDirectory(call, parent, 0, false);
     }
 
-    /** Leaves out blocks of zeros: the holes of a sparse file take no space in the volume. */
+    /**
+     * Copies a channel into a file. Skips blocks of zeros, so that the holes of a sparse file take
+     * no space in the volume.
+     */
     public void copy(ReadableByteChannel from, VolumeFile file, LongConsumer onCopied)
             throws IOException {
         ByteBuffer block = ByteBuffer.allocateDirect(BLOCK_BYTES);
@@ -254,7 +263,10 @@ public final class VolumeFiles {
         return at;
     }
 
-    /** The names in a path from the root. A leading slash makes no difference. */
+    /**
+     * Splits a path, relative to the root, into its components. A leading slash makes no
+     * difference.
+     */
     public static List<Name> components(String path) {
         if (path.indexOf(UNDECODED) >= 0) {
             throw new FsException(Errno.EINVAL, "the path is not UTF-8; use a mount: " + path);
@@ -276,7 +288,7 @@ public final class VolumeFiles {
         return names;
     }
 
-    /** Adds the path to a refusal: the file system knows only inodes. */
+    /** Adds the path to a permission or quota error, because the file system knows only inodes. */
     public static Exception naming(String path, FsException e) {
         if (!EnumSet.of(Errno.EACCES, Errno.EPERM, Errno.EROFS, Errno.EDQUOT).contains(e.errno())) {
             return e;

@@ -1,4 +1,4 @@
-/** The files of a volume by their paths, without a mount. */
+/** Accesses the files of a volume by path, without a mount. */
 @NullMarked
 package org.keelfs.client.volume;
 

@@ -24,13 +24,13 @@ import org.slf4j.LoggerFactory;
 import ru.serce.jnrfuse.FuseException;
 
 /**
- * A mount over jnr-fuse and libfuse 2, for systems without the kernel's own protocol. Used like
- * {@code KernelMount}. This adapter works with paths and is slower. Thread-safe.
+ * A mount that uses jnr-fuse and libfuse 2, for systems where the kernel's own protocol is not
+ * available. It is used like {@code KernelMount}, but works with paths and is slower. Thread-safe.
  *
- * <p>These things do not work: names that are not UTF-8 (EINVAL), rename flags, O_TMPFILE,
- * SEEK_HOLE and SEEK_DATA (files seem to have no holes), copy_file_range in the daemon, btime,
- * ACLs, locks beyond this host, interrupts. The kernel caches no names or attributes, so nothing
- * has to be invalidated. Pages of an open file stay until the file is opened again.
+ * <p>It does not support names that are not UTF-8 (EINVAL), rename flags, O_TMPFILE, SEEK_HOLE and
+ * SEEK_DATA (files appear to have no holes), copy_file_range in the daemon, btime, ACLs, locks
+ * across hosts, or interrupts. The kernel caches no directory entries or attributes, so nothing has
+ * to be invalidated. The pages of an open file stay cached until the file is opened again.
  */
 public final class JnrMount extends MountLife {
     private static final Logger LOG = LoggerFactory.getLogger(JnrMount.class);
@@ -105,7 +105,10 @@ public final class JnrMount extends MountLife {
         LOG.info("mounted on {} with libfuse 2", dir());
     }
 
-    /** Of the questions to a mount, this adapter answers only {@link MountInspector#SYNC}. */
+    /**
+     * Wraps the file system to serve {@link MountInspector#SYNC}, the only mount query that this
+     * adapter supports.
+     */
     private static FileSystem withSync(FileSystem files, Inspector inspector) {
         return new ForwardingFileSystem(files) {
             @Override

@@ -35,15 +35,15 @@ import ru.serce.jnrfuse.struct.Statvfs;
 import ru.serce.jnrfuse.struct.Timespec;
 
 /**
- * Callbacks of libfuse that call the file system. They run on libfuse's threads, which may wait.
- * Thread-safe.
+ * Implements the libfuse callbacks by calling the file system. They run on libfuse's threads, which
+ * may block. Thread-safe.
  *
- * <p>No exception may leave a callback: jffi would report success to libfuse.
+ * <p>No exception may escape from a callback, because jffi would report success to libfuse.
  */
 final class JnrOperations extends FuseStubFS {
     /**
-     * Offset of the flags behind the first 38 pointers of struct fuse_operations. jnr-fuse has no
-     * setters for them.
+     * Offset of the flags, which follow the first 38 pointers of struct fuse_operations. jnr-fuse
+     * has no setters for them.
      */
     private static final int FLAGS_AT = 38 * 8;
 
@@ -81,7 +81,8 @@ final class JnrOperations extends FuseStubFS {
     }
 
     /**
-     * jnr-fuse also unmounts at shutdown, but waits for nothing. Our own shutdown replaces that.
+     * Disables jnr-fuse's shutdown hook, which unmounts without waiting for anything. The mount's
+     * own shutdown replaces it.
      */
     void disownShutdownHook() {
         mounted.set(false);
@@ -94,7 +95,8 @@ final class JnrOperations extends FuseStubFS {
     }
 
     /**
-     * Runs an operation. Returns its result or the negative errno. Only here errors become numbers.
+     * Runs an operation, and returns its result or the negative errno. This is the only place where
+     * exceptions are converted to error numbers.
      */
     private int answer(ToIntFunction<Call> operation) {
         try {

@@ -11,7 +11,7 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
 /**
- * Finds inodes by paths, because libfuse 2 gives only paths. One lookup for each component.
+ * Resolves paths to inodes, with one lookup per component, because libfuse 2 passes only paths.
  * Stateless.
  */
 final class Paths {

@@ -1,4 +1,4 @@
-/** Adapter of jnr-fuse: converts requests and replies, nothing else. */
+/** The adapter for jnr-fuse, which only converts requests and replies. */
 @NullMarked
 package org.keelfs.fuse.jnr;
 

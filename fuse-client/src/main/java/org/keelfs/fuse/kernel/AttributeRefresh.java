@@ -7,17 +7,21 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.client.api.SystemCall;
 
 /**
- * Corrects the attributes in the kernel's inode, whose size lseek(2) and cached reads use. The
- * kernel discards a reply to GETATTR that has crossed an invalidation or another reply, and then
- * goes on with the size that it had. No notification can lower that size. So the mount calls
- * statx(2) on the file itself, until the kernel agrees with a reply. From then on the kernel
- * discards all replies to older requests (attr_version in fs/fuse/inode.c). Stateless.
+ * Forces the kernel to update the attributes in its inode, whose size lseek(2) and cached reads
+ * rely on. The kernel discards a GETATTR reply that has raced with an invalidation or another
+ * reply, and then continues with its old size. No notification can lower that size. The mount
+ * therefore calls statx(2) on the file itself until the kernel's attributes match a reply. From
+ * then on the kernel discards all replies to older requests (attr_version in fs/fuse/inode.c).
+ * Stateless.
  */
 final class AttributeRefresh {
-    /** Each further attempt needs another reply, write or invalidation to cross it. */
+    /**
+     * Limit on attempts. An attempt fails only if another reply, write or invalidation races with
+     * it.
+     */
     private static final int ATTEMPTS_MAX = 16;
 
-    /** After so many discarded replies, a writer is probably extending the file without a pause. */
+    /** After this many discarded replies, a writer is probably extending the file continuously. */
     private static final int ATTEMPTS_BESIDE_WRITERS = 2;
 
     // From linux/fcntl.h, linux/fs.h and linux/stat.h.
@@ -107,11 +111,12 @@ final class AttributeRefresh {
     }
 
     /**
-     * Makes the kernel ask for the attributes while it holds the file's lock, which keeps writers
-     * out. A caller in lseek(2) holds that lock already.
+     * Makes the kernel request the attributes while it holds the file's lock, which keeps writers
+     * out. A caller that is in lseek(2) already holds that lock.
      */
     private static void seekToEnd(String path, NativeBuffer buffer) {
-        // The program can replace its descriptor, and must not make this process open a device.
+        // Pin the file with O_PATH first, because the application can replace its descriptor and
+        // must not be able to make this process open a device.
         int pinned = Libc.CALLS.open(path, O_PATH | Libc.O_CLOEXEC);
         if (pinned < 0) {
             return;

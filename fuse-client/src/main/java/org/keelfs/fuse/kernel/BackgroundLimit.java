@@ -7,10 +7,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Raises {@code max_background} of a connection by its stalled requests (fusectl; Linux,
- * Documentation/filesystems/fuse.rst). All files share that limit, so one file without nodes would
- * stop the others. A high fixed limit would cost memory on a healthy cluster too. Confined to one
- * thread.
+ * Raises the connection's {@code max_background} by the number of its stalled requests (through
+ * fusectl; see Documentation/filesystems/fuse.rst in Linux). All files share that limit, so one
+ * file whose storage nodes are unavailable would otherwise block all others. A high fixed limit
+ * would cost memory even on a healthy cluster. Confined to one thread.
  */
 final class BackgroundLimit {
     private static final Logger LOG = LoggerFactory.getLogger(BackgroundLimit.class);
@@ -22,11 +22,15 @@ final class BackgroundLimit {
         this.file = Mounting.abortFile(mounted).resolveSibling("max_background");
     }
 
-    /** Leaves {@link Negotiation#BACKGROUND_MAX} places beside this many stalled requests. */
+    /**
+     * Sets the limit to leave {@link Negotiation#BACKGROUND_MAX} slots in addition to this many
+     * stalled requests.
+     */
     void allowFor(int stalled) {
         try {
             while (extra != stalled) {
-                // The limit rises in single steps, because each write wakes only one program.
+                // Raise the limit in steps of one, because each write wakes only one waiting
+                // process.
                 extra = Math.min(extra + 1, stalled);
                 Files.writeString(file, Integer.toString(Negotiation.BACKGROUND_MAX + extra));
             }

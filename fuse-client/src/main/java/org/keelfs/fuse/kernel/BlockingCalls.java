@@ -20,7 +20,7 @@ final class BlockingCalls {
     /** Calls that are admitted at a time. One that does not block takes about 0.1 ms. */
     private static final int ADMITTED_MAX = 4;
 
-    /** After this time a call counts as blocked, and the next one is admitted. */
+    /** After this time a call is considered blocked, and the next one is admitted. */
     private static final long BLOCKED_MS = 10;
 
     private final Semaphore places = new Semaphore(ADMITTED_MAX, true);
@@ -36,7 +36,7 @@ final class BlockingCalls {
     }
 
     /**
-     * Starts a call, and returns when it has ended or counts as blocked. Ignores interrupts.
+     * Starts a call, and returns when it has finished or is considered blocked. Ignores interrupts.
      *
      * @throws RejectedExecutionException after {@link #shutdown}
      */

@@ -14,8 +14,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Finds the caller of a request. Requests have no supplementary groups and capabilities, so these
- * are read from /proc when a call needs them. Thread-safe.
+ * Determines the credentials of the process that caused a FUSE request. Requests carry no
+ * supplementary groups or capabilities, so these are read from /proc, and briefly cached, when a
+ * call needs them. Thread-safe.
  */
 final class Callers {
     private static final Logger LOG = LoggerFactory.getLogger(Callers.class);
@@ -42,8 +43,8 @@ final class Callers {
     }
 
     /**
-     * For calls that need only the user. A limited host checks these calls too, and needs the
-     * groups.
+     * Returns the context for a call that needs only the uid and gid. An unprivileged host checks
+     * permissions for these calls too, so it still gets the groups.
      */
     Call plain(Exchange x, boolean mayBlock) {
         SessionRights now = rights.get();
@@ -60,7 +61,7 @@ final class Callers {
 
     private Caller caller(Exchange x) {
         int[] told = groupsInRequest(x);
-        // Groups never stop root. The kernel has already refused what root may not do.
+        // Root needs no groups. The kernel has already refused whatever root may not do.
         if (x.uid() == 0) {
             return new Caller(x.uid(), x.gid(), told);
         }
@@ -76,7 +77,10 @@ final class Callers {
                 : caller;
     }
 
-    /** Takes a request that only programs cause. The kernel's own requests have pid 0 too. */
+    /**
+     * Detects applications outside this PID namespace, whose requests have pid 0. Call it only for
+     * requests that the kernel never issues on its own, because those have pid 0 too.
+     */
     void onProgramRequest(Exchange x) {
         if (x.pid() == 0 && !hasOutsiders.get() && !hasOutsiders.getAndSet(true)) {
             LOG.warn(
@@ -85,7 +89,7 @@ final class Callers {
         }
     }
 
-    /** Whether a program outside of this PID namespace has used the mount. */
+    /** Returns whether a process outside this PID namespace has used the mount. */
     boolean hasOutsiders() {
         return hasOutsiders.get();
     }

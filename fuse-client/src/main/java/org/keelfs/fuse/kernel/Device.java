@@ -8,8 +8,9 @@ import org.keelfs.base.Errno;
 import org.keelfs.fuse.kernel.protocol.FuseStructs;
 
 /**
- * One descriptor of /dev/fuse, with a queue of requests. A reply goes to the descriptor of its
- * request. Thread-safe. Only this class passes memory addresses to the kernel on the data path.
+ * One file descriptor of /dev/fuse, with its queue of requests. A reply must be written to the
+ * descriptor from which its request was read. On the data path, only this class passes memory
+ * addresses to the kernel. Thread-safe.
  */
 final class Device implements AutoCloseable {
     static final Path PATH = Path.of("/dev/fuse");

@@ -14,7 +14,10 @@ import org.keelfs.model.Name;
 
 /** Packs directory entries into the body of a reply. One thread uses it for one request. */
 final class DirectoryPacker implements DirectorySink {
-    /** The directories whose attributes are packed, and which the kernel therefore learns. */
+    /**
+     * The subdirectories whose attributes are included in the reply, and which thereby become known
+     * to the kernel.
+     */
     final List<InodeId> directories = new ArrayList<>();
 
     private final ByteBuffer out;

@@ -49,8 +49,8 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
 /**
- * Decodes a request, calls the file system, and encodes the answer: one method for each opcode.
- * Each returns the length of the reply's body. Thread-safe.
+ * Decodes a FUSE request, calls the file system, and encodes the reply. There is one method per
+ * opcode, and each returns the length of the reply's body. Thread-safe.
  */
 final class Dispatch {
     /** Returned instead of a length when the request gets no reply. */
@@ -61,10 +61,13 @@ final class Dispatch {
     /** FUSE_ROOT_ID. */
     private static final long ROOT = 1;
 
-    /** COPY_FILE_RANGE answers in 32 bits. This is a multiple of the page size below 2^31. */
+    /**
+     * Largest copy for COPY_FILE_RANGE, whose reply has a 32-bit count. It is a multiple of the
+     * page size below 2^31.
+     */
     private static final long COPY_BYTES_MAX = 0x7fff_f000L;
 
-    /** The right to search, in the mask of access(2). */
+    /** Search permission, in the mask of access(2). */
     private static final int X_OK = 1;
 
     private final FileSystem fs;
@@ -152,12 +155,15 @@ final class Dispatch {
             case Opcode.SYNCFS -> syncfs(callers.plain(x, mayBlock));
             case Opcode.DESTROY -> 0;
             case Opcode.NOTIFY_REPLY -> NO_REPLY;
-            // POLL gets this answer too: the kernel then treats files as always ready.
+            // POLL also gets this reply, and the kernel then treats files as always ready.
             default -> throw new FsException(Errno.ENOSYS, "unknown operation");
         };
     }
 
-    /** The kernel did not take the reply, so it will never close what this request opened. */
+    /**
+     * Undoes a request whose reply the kernel did not accept, because the kernel will never close
+     * what the request opened.
+     */
     void undo(Exchange x) {
         int body = Exchange.BODY_AT;
         Call call = callers.plain(x, true);
@@ -179,7 +185,8 @@ final class Dispatch {
                 }
             }
             case Opcode.SETATTR -> {
-                // A truncation that ended after its program was answered: the size is new.
+                // A truncation may have completed after the application got its reply, which
+                // changed the size.
                 boolean _ = kernel.invalidateAttributes(x.inode());
             }
             default -> {}
@@ -211,15 +218,18 @@ final class Dispatch {
     }
 
     /**
-     * ESTALE corrects an old name, once for each call. The calls of outsiders cannot be told apart.
+     * Returns whether the kernel may cache directory entries. A stale entry is corrected with
+     * ESTALE, once per system call, but the calls of processes outside this PID namespace cannot be
+     * told apart.
      */
     private boolean mayKeepNames() {
         return negotiation.mayKeepNames() && !callers.hasOutsiders();
     }
 
     /**
-     * Only the kernel knows the groups of an outsider, and clears setgid itself. It may go by an
-     * old group, so only directories rely on that.
+     * Returns the context for a call that may change the mode. Only the kernel knows the groups of
+     * a process outside this PID namespace, and it clears setgid itself. It may base that on an
+     * outdated group, so this is relied on only for directories.
      */
     private Call changingMode(Exchange x, boolean mayBlock) {
         Call call = callers.withCredentials(x, 0, mayBlock);
@@ -234,7 +244,8 @@ final class Dispatch {
         callers.onProgramRequest(x);
         InodeId parent = x.inode();
         if (fs.rights().isPerson() && x.stringAt(0).length > Name.BYTES_MAX) {
-            // EACCES comes before ENAMETOOLONG, and her kernel has checked nothing.
+            // EACCES takes precedence over ENAMETOOLONG, and on a user's mount the kernel has
+            // checked no permissions.
             fs.access(call, parent, X_OK);
         }
         Name name = x.nameAt(0);
@@ -412,7 +423,8 @@ final class Dispatch {
     private int read(Exchange x, Call call) {
         int bytes = Math.min(x.intAt(ReadIn.BYTES), x.replyRoom());
         ByteBuffer target = x.reply().slice(Exchange.BODY_AT, bytes);
-        // The kernel names a lock owner when it reads for a system call, not when it fills a page.
+        // The kernel passes a lock owner when it reads for a system call, but not when it fills a
+        // page.
         boolean intoPageCache = !has(x.intAt(ReadIn.READ_FLAGS), ReadIn.READ_LOCKOWNER);
         return fs.read(
                 call,
@@ -619,8 +631,8 @@ final class Dispatch {
     }
 
     /**
-     * The 32-bit answer is a fuse_write_out with padding in the upper half. So both answers are one
-     * 64-bit number.
+     * Serves both variants of COPY_FILE_RANGE. The 32-bit reply is a fuse_write_out with padding in
+     * its upper half, so both replies can be written as one 64-bit number.
      */
     private int copyFileRange(Exchange x, Call call, boolean wide) {
         long length = x.longAt(CopyFileRange.LEN);

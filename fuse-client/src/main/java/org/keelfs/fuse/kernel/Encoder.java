@@ -13,7 +13,7 @@ import org.keelfs.fuse.kernel.protocol.FuseStructs.OpenOut;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.StatxOut;
 import org.keelfs.model.Attributes;
 
-/** Encodes answers of the file system as structs of the protocol. Stateless. */
+/** Encodes results of the file system as structs of the FUSE protocol. Stateless. */
 final class Encoder {
     private static final long NS = 1_000_000_000L;
 
@@ -52,7 +52,7 @@ final class Encoder {
 
     static int attributesAnswer(ByteBuffer out, int at, AttributesAnswer answer) {
         out.putLong(at + AttrOut.ATTR_VALID, seconds(answer.validNs()));
-        // The 4 bytes behind the nanoseconds are padding.
+        // The 4 bytes after the nanoseconds are padding.
         out.putLong(at + AttrOut.ATTR_VALID_NSEC, nanos(answer.validNs()));
         attributes(out, at + AttrOut.ATTR, answer.attributes());
         return AttrOut.SIZE;
@@ -70,7 +70,7 @@ final class Encoder {
         return EntryOut.SIZE;
     }
 
-    /** An entry for a name that is absent. The kernel may cache it for this long. */
+    /** Encodes a negative directory entry, which the kernel may cache for the given time. */
     static int absence(ByteBuffer out, int at, long validNs) {
         clear(out, at, EntryOut.SIZE);
         out.putLong(at + EntryOut.ENTRY_VALID, seconds(validNs));

@@ -15,19 +15,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One request of the kernel, with the room for its reply. An exchange belongs to the thread that
- * serves the request. A reader uses its exchange again for the next request. A request that moves
- * to a virtual thread gets a copy.
+ * One request from the kernel, together with the buffer for its reply. An exchange belongs to the
+ * thread that serves the request. A reader thread reuses its exchange for the next request, so a
+ * request that moves to a virtual thread gets a copy.
  */
 final class Exchange {
-    /* A request starts at PAGE - 80. So the bytes of a WRITE, behind both headers, start on a page.
-     * The body of a reply starts on a page too. Sectors are then encrypted and decrypted in place.
+    /*
+     * A request starts at PAGE - 80, so that the data of a WRITE, which follows both headers, is
+     * page-aligned. The body of a reply is page-aligned too. Sectors can then be encrypted and
+     * decrypted in place.
      */
 
     /** Offset of a request: 80 is the size of in_header and write_in. */
     static final int REQUEST_AT = NativeBuffer.PAGE - 80;
 
-    /** Offset of a reply's body. Its header is right in front. */
+    /** Offset of a reply's body. Its header comes immediately before it. */
     static final int BODY_AT = NativeBuffer.PAGE;
 
     private static final Logger LOG = LoggerFactory.getLogger(Exchange.class);
@@ -43,7 +45,7 @@ final class Exchange {
     private long nodeId;
     private long sinceNs;
 
-    /** An exchange for a reader. */
+    /** Creates an exchange for a reader thread. */
     Exchange(Device device, NativeBuffer in, NativeBuffer out) {
         this.device = device;
         this.out = out;
@@ -58,12 +60,12 @@ final class Exchange {
         decode(of.at, of.length);
     }
 
-    /** The same request with another buffer for the reply. */
+    /** Returns an exchange for this request that uses a different reply buffer. */
     Exchange withReply(NativeBuffer replyBuffer) {
         return new Exchange(this, replyBuffer);
     }
 
-    /** The same request with a copy of its bytes, for another thread. */
+    /** Returns an exchange with a copy of this request's bytes, for use by another thread. */
     Exchange copied() {
         var bytes = new byte[length];
         in.get(at, bytes);
@@ -74,8 +76,8 @@ final class Exchange {
     }
 
     /**
-     * The same request with its buffer, for another thread. This exchange continues with the buffer
-     * {@code next}.
+     * Returns an exchange that takes over this request and its buffer, for use by another thread.
+     * This exchange continues with the buffer {@code next}.
      */
     Exchange moved(NativeBuffer next) {
         var moved = new Exchange(this, out);
@@ -206,7 +208,7 @@ final class Exchange {
         return out.bytes();
     }
 
-    /** Bytes that the reply's body may have. */
+    /** Returns the maximum size of the reply's body, in bytes. */
     int replyRoom() {
         return out.capacity() - BODY_AT;
     }
@@ -221,7 +223,8 @@ final class Exchange {
     }
 
     /**
-     * An action that answers the present request with EINTR. Any thread may run it, at any time.
+     * Returns an action that replies to the current request with EINTR. Any thread may run it, at
+     * any time.
      */
     Runnable abandonment() {
         var copy = new Exchange(this, out);

@@ -10,9 +10,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Turns failures into errno numbers for programs, and logs why they get EIO, because the errno
- * alone says nothing. At most one line a second: a program may repeat the call as fast as it fails.
- * Other errors are normal answers and are not logged.
+ * Converts failures to errno values for applications, and logs the reason for each EIO, because
+ * that errno alone explains nothing. It logs at most one line per second, because an application
+ * may repeat a call as fast as it fails. Other errors are normal results and are not logged.
  */
 public final class FailureLog {
     private static final Logger LOG = LoggerFactory.getLogger(FailureLog.class);
@@ -31,7 +31,7 @@ public final class FailureLog {
         this.log = new ThrottledLog(nanoTime, TimeUnit.SECONDS.toNanos(1), log);
     }
 
-    /** The answer to an operation that failed. */
+    /** Returns the errno with which to reply to a failed operation. */
     public Errno errno(Object operation, Throwable failure) {
         if (!(failure instanceof FsException e)) {
             LOG.error("{} failed unexpectedly; answered EIO", operation, failure);

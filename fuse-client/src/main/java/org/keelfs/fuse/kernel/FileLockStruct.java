@@ -28,7 +28,7 @@ final class FileLockStruct {
                 x.intAt(LkIn.LOCK + FileLockValue.PID));
     }
 
-    /** Writes the answer to GETLK. Returns its length. */
+    /** Writes the reply to GETLK, and returns its length. */
     static int encode(ByteBuffer out, int at, FileLock lock) {
         int type =
                 switch (lock.type()) {

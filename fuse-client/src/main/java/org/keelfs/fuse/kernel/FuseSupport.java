@@ -49,7 +49,10 @@ public final class FuseSupport {
         return Negotiation.isBefore(kernelRelease(), 5, 4);
     }
 
-    /** Whether the kernel is older than Linux 6.2, so that it may not cache a mount's names. */
+    /**
+     * Returns whether the kernel is older than Linux 6.2, in which case it is not allowed to cache
+     * a mount's directory entries.
+     */
     public static boolean lacksNameCache() {
         return Negotiation.isBefore(kernelRelease(), 6, 2);
     }

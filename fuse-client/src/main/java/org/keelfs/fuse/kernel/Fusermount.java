@@ -111,7 +111,10 @@ final class Fusermount {
         return Libc.address(pointers);
     }
 
-    /** The descriptor that comes as SCM_RIGHTS, or -1 when the helper ended without sending one. */
+    /**
+     * Receives the descriptor that is sent as SCM_RIGHTS, or returns -1 if the helper exited
+     * without sending one.
+     */
     private static int receive(int socket) {
         ByteBuffer data = Device.struct(POINTER);
         ByteBuffer iovec = Device.struct(2 * POINTER);

@@ -10,16 +10,16 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
 /**
- * Lets the kernel find {@code .snapshots}, which the root does not list.
+ * Lets the kernel find {@code .snapshots}, which listings of the root normally omit.
  *
- * <p>The kernel connects the file handle of a directory to the root: it lists each parent to learn
- * the child's name (get_name in fs/exportfs/expfs.c). Without the name, NFS clients get ESTALE for
- * all directories of snapshots once the kernel has dropped its dentries.
+ * <p>To reconnect the file handle of a directory to the root, the kernel lists each parent to find
+ * the child's name (get_name in fs/exportfs/expfs.c). Without this entry, NFS clients would get
+ * ESTALE for all directories in snapshots once the kernel has dropped its dentries.
  */
 final class HiddenName {
     /**
-     * The kernel opens the parent without any flag. Programs have O_DIRECTORY, or on 64 bits
-     * O_LARGEFILE.
+     * Open flags that identify the kernel, which opens the parent without any flag. Applications
+     * pass O_DIRECTORY or, on 64-bit systems, O_LARGEFILE.
      */
     private static final int KERNEL_FLAGS = 0;
 

@@ -12,9 +12,9 @@ import org.keelfs.fuse.kernel.protocol.FuseStructs.Ioctl;
 import org.keelfs.model.Attributes;
 
 /**
- * The ioctls of chattr(1), lsattr(1) and xfs_io(8) for files and directories. The kernel checks the
- * rights, opens a handle, and sends each ioctl as a request. Numbers are those of linux/fs.h on 64
- * bits; the argument has 32 bits. Thread-safe, without state.
+ * Serves the ioctls that chattr(1), lsattr(1) and xfs_io(8) use on files and directories. The
+ * kernel checks permissions, opens a handle, and sends each ioctl as a request. The numbers are
+ * those of linux/fs.h on 64-bit systems; the argument has 32 bits. Stateless and thread-safe.
  */
 final class Ioctls {
     static final int GET_FLAGS = 0x80086601;

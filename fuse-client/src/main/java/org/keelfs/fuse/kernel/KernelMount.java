@@ -23,16 +23,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A mount over the kernel's own protocol. {@link #prepare} checks the directory. The file system
- * uses {@link #cache} to empty the kernel's caches. {@link #start} mounts and serves on threads of
- * its own. Thread-safe.
+ * A mount that speaks the kernel's FUSE protocol directly. {@link #prepare} checks the directory,
+ * and {@link #start} mounts it and serves requests on its own threads. The file system uses {@link
+ * #cache} to invalidate the kernel's caches. Thread-safe.
  */
 public final class KernelMount extends MountLife {
     private static final Logger LOG = LoggerFactory.getLogger(KernelMount.class);
 
     /**
-     * Time between checks for killed processes that wait. Such a process ends within about this
-     * time.
+     * Interval between checks for killed processes with a waiting request. Such a process exits
+     * within about this time.
      */
     private static final int KILL_PERIOD_MS = 100;
 
@@ -125,7 +125,9 @@ public final class KernelMount extends MountLife {
                         check, KILL_PERIOD_MS, KILL_PERIOD_MS, TimeUnit.MILLISECONDS);
     }
 
-    /** The first request is INIT. The kernel sends nothing else before the answer. */
+    /**
+     * Reads and replies to INIT, the first request. The kernel sends nothing else before the reply.
+     */
     static Negotiation negotiate(Device device, MountOptions options) {
         var x =
                 new Exchange(
@@ -166,7 +168,8 @@ public final class KernelMount extends MountLife {
     }
 
     private void onReaderEnd() {
-        // The first reader ends the mount: the others may wait for silent servers.
+        // The first reader to exit shuts the mount down, because the others may be waiting for
+        // unresponsive servers.
         if (readersLeft.getAndDecrement() < devices.size()) {
             return;
         }
@@ -177,8 +180,8 @@ public final class KernelMount extends MountLife {
             requests.interruptAll();
         }
         boolean idle = endThreads();
-        // A reply or notification in progress uses the number of the descriptor. After closing it
-        // now, the number could belong to another file.
+        // Close the devices only when idle. A reply or notification in progress still uses the
+        // descriptor number, which could belong to another file after the close.
         if (awaitIdle() && idle) {
             devices.forEach(Device::close);
         } else {
@@ -190,7 +193,7 @@ public final class KernelMount extends MountLife {
         onEnd();
     }
 
-    /** Waits for a second at most. Returns whether all readers and requests have ended. */
+    /** Waits for at most a second, and returns whether all readers and requests have finished. */
     private boolean awaitIdle() {
         for (int i = 0; i < 100; i++) {
             if (readersLeft.get() == 0 && requests.size() == 0) {

@@ -13,21 +13,23 @@ import org.slf4j.LoggerFactory;
 /**
  * A child process that aborts the FUSE connection when this process is killed and cannot exit.
  *
- * <p>A notification can wait in the kernel for a request to this mount, and SIGKILL does not end
- * that wait. The waiting thread keeps /dev/fuse open, so the request never fails. Programs would
- * hang for ever, and systemd would not see the end of the process. Only another process can end
- * this deadlock (Linux, Documentation/filesystems/fuse.rst, "Aborting a filesystem connection").
+ * <p>A notification can block in the kernel waiting for a request to this mount, and SIGKILL does
+ * not interrupt that wait. The blocked thread keeps /dev/fuse open, so the request never fails.
+ * Applications would hang forever, and systemd would not see the process exit. Only another process
+ * can break this deadlock (Linux, Documentation/filesystems/fuse.rst, "Aborting a filesystem
+ * connection").
  *
- * <p>The child also has the descriptors of /dev/fuse, so calls fail only when it ends. Before that
- * it kills the server of {@code keelfs nfs}, if that uses the mount. The server would pass the
- * errors on to clients that can wait for its restart.
+ * <p>The child also holds the descriptors of /dev/fuse, so calls begin to fail only when it exits.
+ * Before that it kills the server of {@code keelfs nfs}, if that uses the mount, because the server
+ * would otherwise pass the errors on to clients that could wait for its restart.
  */
 final class KillWatchdog {
     private static final Logger LOG = LoggerFactory.getLogger(KillWatchdog.class);
 
     /**
-     * The socket ends when the last thread of the parent has exited. Until then a killed parent has
-     * the state Z. The abort file is opened first, because its path is reused by later mounts.
+     * The child's shell script. The socket is closed when the last thread of the parent has exited;
+     * until then a killed parent is in state Z. The abort file is opened first, because later
+     * mounts reuse its path.
      */
     private static final String SCRIPT =
             """
@@ -103,7 +105,7 @@ final class KillWatchdog {
         }
     }
 
-    /** Ends the child, if it runs. */
+    /** Kills the child if it is running. */
     void stop() {
         if (child.getAndSet(null) instanceof Child(int pid, int socket)) {
             ProcessHandle.of(pid).ifPresent(ProcessHandle::destroyForcibly);

@@ -10,11 +10,11 @@ import java.util.Deque;
 import org.keelfs.base.Errno;
 
 /**
- * An empty loop device (loop(4)), which a mount of the type fuseblk needs as its source. The kernel
- * frees the device with its last user, also after kill -9.
+ * An empty loop device (loop(4)), which a mount of type fuseblk needs as its source. The kernel
+ * frees the device when its last user is gone, even after kill -9.
  *
- * <p>Until {@link #close}, a relative name leads the current platform thread to the device. So
- * /proc/mounts shows the volume as the source.
+ * <p>Until {@link #close}, the given relative name resolves to the device for the current platform
+ * thread, so that /proc/mounts shows the volume as the source.
  */
 final class LoopDevice implements AutoCloseable {
     // From linux/loop.h, linux/memfd.h and linux/sched.h.
@@ -26,10 +26,12 @@ final class LoopDevice implements AutoCloseable {
     private static final int MFD_CLOEXEC = 1;
     private static final int CLONE_FS = 0x200;
 
-    /** Another process may take the free device first. */
+    /**
+     * Limit on attempts, which are needed because another process may take the free device first.
+     */
     private static final int ATTEMPTS_MAX = 20;
 
-    /** The last step comes first. */
+    /** Cleanup actions, in reverse order of the setup steps. */
     private final Deque<Runnable> undo = new ArrayDeque<>();
 
     /**

@@ -11,8 +11,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The life of a mount, common to all adapters. The adapter reports when the mount begins and ends.
- * Thread-safe.
+ * The lifecycle of a mount, shared by all adapters: unmounting, detaching, aborting, and waiting
+ * for termination. The adapter reports when the mount starts and terminates. Thread-safe.
  */
 public abstract class MountLife implements FuseMount {
     private static final Logger LOG = LoggerFactory.getLogger(MountLife.class);
@@ -24,7 +24,7 @@ public abstract class MountLife implements FuseMount {
     private final CountDownLatch end = new CountDownLatch(1);
     private volatile boolean mounted;
 
-    /** The entry of mountinfo. A detached mount can be ended by it. */
+    /** The mount's entry in mountinfo, through which even a detached mount can be aborted. */
     private volatile MountPoint.@Nullable Mounted connection;
 
     /**
@@ -34,24 +34,27 @@ public abstract class MountLife implements FuseMount {
         this.dir = dir;
     }
 
-    /** From now on requests can come. */
+    /** Records that requests can arrive from now on. */
     protected final void onMounted() {
         mounted = true;
     }
 
-    /** Requests are served now. Returns the entry of mountinfo, if there is one. */
+    /**
+     * Records that requests are now being served. Returns the mount's entry in mountinfo, if there
+     * is one.
+     */
     protected final MountPoint.@Nullable Mounted onServed() {
         MountPoint.Mounted found = MountPoint.mountedOn(dir);
         connection = found;
         return found;
     }
 
-    /** From now on no request comes. */
+    /** Records that no more requests will arrive. */
     protected final void onUnmounted() {
         mounted = false;
     }
 
-    /** The last request is answered. */
+    /** Records that the last request has been replied to. */
     protected final void onEnd() {
         end.countDown();
     }
@@ -84,7 +87,8 @@ public abstract class MountLife implements FuseMount {
     }
 
     /**
-     * False if only a container still has this mount. The directory may have a successor by now.
+     * Returns whether this mount is still on its directory. It is not if only a container still has
+     * it, in which case the directory may by now hold a different mount.
      */
     private boolean isAttached() {
         return mounted

@@ -42,7 +42,7 @@ public record MountOptions(
     /** Largest READ and WRITE, 1 MiB: what the kernel takes without a sysctl (256 pages). */
     public static final int WRITE_BYTES_MAX = 1 << 20;
 
-    /** Value of {@link #readers}: twice the number of processors, at least 4. */
+    /** Value of {@link #readers} that selects twice the number of processors, but at least 4. */
     public static final int READERS_BY_CPU = 0;
 
     /** Usual value of {@link #movedBytesMax}. */
@@ -54,8 +54,8 @@ public record MountOptions(
     }
 
     /**
-     * Twice the number of processors: while one reader copies a large reply, another one can use
-     * its processor's queue.
+     * Returns the number of reader threads. The default is twice the number of processors, so that
+     * while one reader copies a large reply, another can serve its processor's queue.
      */
     int readersOrDefault() {
         return readers > 0 ? readers : Math.max(4, 2 * Runtime.getRuntime().availableProcessors());
@@ -78,8 +78,9 @@ public record MountOptions(
     }
 
     /**
-     * These options for a session with these rights. A reader's mount is read-only. A person's
-     * mount is hers alone, and the kernel does not know her groups.
+     * Returns these options adjusted to a session's permissions. A mount with the role reader is
+     * read-only. A user's mount is accessible only to that user, and has no kernel permission
+     * checks because the kernel does not know the user's groups.
      */
     MountOptions within(SessionRights rights) {
         var all = new HashSet<>(flags);

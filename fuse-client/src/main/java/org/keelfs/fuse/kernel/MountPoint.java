@@ -15,16 +15,22 @@ import org.keelfs.client.activity.Processes;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Checks a directory before a mount, and finds the users of a mount. Stateless. */
+/**
+ * Validates a directory before a mount, detects and removes dead mounts, and finds the processes
+ * that use a mount. Stateless.
+ */
 public final class MountPoint {
     private static final Logger LOG = LoggerFactory.getLogger(MountPoint.class);
 
     private static final Path MOUNTS = Path.of("/proc/self/mountinfo");
 
-    /** Users to name in a message. The others are counted. */
+    /** Maximum number of processes to name in a message. The rest are only counted. */
     private static final int USERS_NAMED_MAX = 5;
 
-    /** The kernel answers for a dead mount at once. The time is for a busy host. */
+    /**
+     * Timeout of a liveness probe. The kernel responds immediately for a dead mount; the time
+     * allows for a busy host.
+     */
     private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(5);
 
     /** ENOTCONN, or ECONNABORTED if the process has died during the call. */
@@ -37,10 +43,11 @@ public final class MountPoint {
     private MountPoint() {}
 
     /**
-     * The real path of a directory that can be used as a mount point. A dead mount stays on it:
-     * programs would write to the local disk until the new mount is ready.
+     * Returns the real path of a directory that can be used as a mount point. A dead mount is left
+     * in place, because applications would otherwise write to the local disk until the new mount is
+     * ready.
      *
-     * @throws MountException with the reason why it cannot
+     * @throws MountException with the reason why the directory cannot be used
      */
     public static Path checked(Path dir, List<Path> ownDirectories) {
         Path absolute = dir.toAbsolutePath().normalize();
@@ -64,14 +71,18 @@ public final class MountPoint {
     }
 
     /**
-     * Whether the topmost mount on this real path is a FUSE mount whose connection has ended, as
-     * after kill -9 of its process. A mount that does not answer within five seconds is not dead.
+     * Returns whether the topmost mount on this real path is a FUSE mount whose connection is
+     * closed, as after kill -9 of its process. A mount that does not respond within five seconds is
+     * not considered dead.
      */
     public static boolean isDead(Path dir) {
         return probe(dir) == Liveness.DEAD;
     }
 
-    /** Whether the topmost mount on this real path is a FUSE mount that answers in five seconds. */
+    /**
+     * Returns whether the topmost mount on this real path is a FUSE mount that responds within five
+     * seconds.
+     */
     public static boolean isAlive(Path dir) {
         return probe(dir) == Liveness.ALIVE;
     }
@@ -88,8 +99,8 @@ public final class MountPoint {
         if (mounted == null || !mounted.type.startsWith("fuse")) {
             return Liveness.NOT_MOUNTED;
         }
-        // The kernel answers stat(2) from its cache, but never statfs(2). A child makes the call,
-        // because it may hang.
+        // The kernel may serve stat(2) from its cache, but never statfs(2). A child process makes
+        // the call, because it may hang.
         var statfs = new ProcessBuilder("stat", "--file-system", "--format=", dir.toString());
         statfs.environment().put("LC_ALL", "C");
         try {
@@ -120,8 +131,8 @@ public final class MountPoint {
     }
 
     /**
-     * Ends the connection of the FUSE mount on this directory, if there is one. The mount stays,
-     * and is dead. The caller must know that its process was killed.
+     * Aborts the connection of the FUSE mount on this directory, if there is one. The mount
+     * remains, as a dead mount. The caller must know that its process was killed.
      */
     public static void abort(Path dir) {
         Mounted mounted = mountedOn(dir);
@@ -131,7 +142,8 @@ public final class MountPoint {
     }
 
     /**
-     * Whether any mount namespace still has this file system. False also if fusectl does not tell.
+     * Returns whether any mount namespace still has this file system. Also returns false if fusectl
+     * provides no information.
      */
     public static boolean exists(Mounted mounted) {
         return Files.exists(Mounting.abortFile(mounted));
@@ -214,11 +226,11 @@ public final class MountPoint {
     }
 
     /**
-     * Removes the mounts that dead processes have left here. Does not touch the mounts: a thread of
-     * a killed process may still wait in the kernel for an answer, and only the end of the
-     * connection frees it.
+     * Removes the mounts that dead processes have left on this directory, without accessing them.
+     * Each connection is aborted, because a thread of a killed process may still be waiting in the
+     * kernel for a reply, and only that frees it.
      *
-     * @throws MountException when it stays mounted
+     * @throws MountException if the directory stays mounted
      */
     public static void removeDead(Path dir) {
         Mounted mounted = mountedOn(dir);

@@ -5,7 +5,10 @@ import java.nio.file.Path;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 
-/** Asks the process that serves a mount, over the mount itself. Stateless. */
+/**
+ * Queries the process that serves a mount, by reading special extended attributes through the mount
+ * itself. Stateless.
+ */
 public final class MountQuestions {
     /** XATTR_SIZE_MAX of Linux. */
     private static final int ANSWER_BYTES_MAX = 64 * 1024;
@@ -15,8 +18,9 @@ public final class MountQuestions {
     /**
      * Reads an extended attribute of a mounted directory.
      *
-     * @param question such as {@link org.keelfs.client.activity.MountInspector#WAITS}
-     * @throws FsException when the directory does not answer it
+     * @param question the attribute's name, such as {@link
+     *     org.keelfs.client.activity.MountInspector#WAITS}
+     * @throws FsException if the directory does not provide it
      */
     public static String ask(Path mountPoint, String question) {
         var answer = new NativeBuffer(ANSWER_BYTES_MAX);

@@ -12,7 +12,10 @@ import org.keelfs.base.Errno;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** mount(2), umount2(2) and fusermount3(1). Stateless. */
+/**
+ * Mounts and unmounts FUSE file systems, with mount(2) and umount2(2) as root and with
+ * fusermount3(1) as an ordinary user. Stateless.
+ */
 final class Mounting {
     private static final Logger LOG = LoggerFactory.getLogger(Mounting.class);
 
@@ -69,9 +72,9 @@ final class Mounting {
     }
 
     /**
-     * Removes the mount under the topmost one. Programs never see the local directory meanwhile: a
-     * clone of the topmost mount goes beneath the other one. Linux before 6.5 refuses that, and
-     * shows the local directory between two system calls.
+     * Removes the mount under the topmost one. A clone of the topmost mount is attached beneath the
+     * other one, so that applications never see the local directory in between. Linux before 6.5
+     * refuses this, and exposes the local directory between two system calls.
      */
     private static void removeCovered(Path dir) {
         int flags = OPEN_TREE_CLONE | Libc.O_CLOEXEC;
@@ -162,13 +165,16 @@ final class Mounting {
                 return true;
             }
         } catch (IOException e) {
-            // An unreadable file counts as one without the line.
+            // An unreadable file is treated as one without the line.
         }
         LOG.info("other users will not see this mount: {} has no line user_allow_other", FUSE_CONF);
         return false;
     }
 
-    /** Unmounts. {@code lazily} removes a busy mount from the tree, and its users keep it. */
+    /**
+     * Unmounts. With {@code lazily}, a busy mount is detached from the tree, and the processes that
+     * use it keep it.
+     */
     static void unmount(Path dir, boolean lazily) {
         if (isRoot()) {
             unmountAsRoot(dir, lazily);
@@ -179,7 +185,7 @@ final class Mounting {
 
     private static void unmountAsRoot(Path dir, boolean lazily) {
         if (MountPoint.isTrigger(dir)) {
-            return; // The mount has expired meanwhile.
+            return; // The mount has already expired.
         }
         if (Libc.CALLS.umount2(dir.toString(), lazily ? Libc.MNT_DETACH : 0) == 0) {
             return;
@@ -247,7 +253,10 @@ final class Mounting {
         }
     }
 
-    /** The file of fusectl that ends the connection of a mount. Root mounts fusectl if needed. */
+    /**
+     * Returns the fusectl file that aborts the connection of a mount. As root, mounts fusectl if
+     * necessary.
+     */
     static Path abortFile(MountPoint.Mounted mounted) {
         String[] numbers = mounted.device().split(":", 2);
         Path connection =
@@ -261,7 +270,7 @@ final class Mounting {
         return connection.resolve("abort");
     }
 
-    /** Ends the connection of a mount by force. Problems are logged. */
+    /** Aborts the connection of a mount. Problems are logged. */
     static void abort(Path dir, MountPoint.Mounted mounted) {
         Path abort = abortFile(mounted);
         try {

@@ -3,7 +3,7 @@ package org.keelfs.fuse.kernel;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
-/** Off-heap bytes that start on a page, with their address. Belongs to one thread at a time. */
+/** A page-aligned off-heap buffer and its address. Belongs to one thread at a time. */
 final class NativeBuffer {
     static final int PAGE = 4096;
 

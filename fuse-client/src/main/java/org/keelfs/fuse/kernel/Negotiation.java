@@ -11,7 +11,7 @@ import org.keelfs.fuse.kernel.protocol.FuseStructs.InitIn;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.InitOut;
 
 /**
- * Result of INIT, on which kernel and adapter agreed.
+ * The protocol version and features on which the kernel and the adapter agreed in INIT.
  *
  * @param minor protocol minor version in effect, at most {@link FuseStructs#MINOR}
  * @param flags init flags in effect
@@ -31,8 +31,8 @@ record Negotiation(int minor, long flags, int kernelMinor) {
     static final int BACKGROUND_MAX = 128;
 
     /**
-     * From this number on the kernel takes the device for congested: three quarters, as in the
-     * kernel itself.
+     * Number of background requests at which the kernel considers the device congested: three
+     * quarters of the maximum, as in the kernel itself.
      */
     static final int CONGESTION_THRESHOLD = 96;
 
@@ -67,14 +67,17 @@ record Negotiation(int minor, long flags, int kernelMinor) {
         return (flags & flag) != 0;
     }
 
-    /** Whether the kernel can expire cached names (Linux 6.2). Only then may it cache them. */
+    /**
+     * Returns whether the kernel may cache directory entries, which requires that it can expire
+     * them (Linux 6.2).
+     */
     boolean mayKeepNames() {
         return has(HAS_EXPIRE_ONLY);
     }
 
     /**
-     * The same for absent names. Linux 6.19 does not expire them when told to, although its
-     * protocol version is that of the release before.
+     * Returns whether the kernel may cache negative directory entries. Linux 6.19 does not expire
+     * them when told to, and its protocol version is the same as that of the previous release.
      *
      * @param release result of {@link #kernelRelease}
      */
@@ -99,7 +102,7 @@ record Negotiation(int minor, long flags, int kernelMinor) {
         }
     }
 
-    /** Decodes INIT at {@code at} and writes the body of the answer. */
+    /** Decodes INIT at {@code at} and writes the body of the reply. */
     static Negotiation answer(
             ByteBuffer in, int at, ByteBuffer out, int outAt, MountOptions options) {
         int major = in.getInt(at + InitIn.MAJOR);

@@ -24,17 +24,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tells the kernel what to drop from its caches. A notification is a write(2) that may wait for
- * requests in progress. So it runs on a platform thread: a virtual thread would block the carrier
- * thread that these requests need. The caller waits for it. Thread-safe. Before the mount and after
- * its end this does nothing.
+ * Sends the FUSE notifications that invalidate the kernel's caches. A notification is a write(2)
+ * that may block until requests in progress have finished. It therefore runs on a platform thread
+ * while the caller waits, because a virtual thread would block a carrier thread that these requests
+ * need. Before the mount starts and after it terminates, the methods do nothing. Thread-safe.
  */
 final class Notifier implements KernelCache {
     private static final Logger LOG = LoggerFactory.getLogger(Notifier.class);
 
     /**
-     * Notifications about names at a time, on threads of their own. Each may wait for a call in its
-     * directory, and that call for the pages of a file.
+     * Number of concurrent directory entry invalidations, which have their own threads. Each may
+     * wait for a call in its directory, which in turn may wait for the pages of a file.
      */
     static final int NAME_THREADS = 8;
 
@@ -43,15 +43,22 @@ final class Notifier implements KernelCache {
 
     private static final int IN_USE_LOOKS = 100;
 
-    /** A name takes some microseconds. After this time its directory counts as locked. */
+    /**
+     * Time after which a directory is considered locked. Expiring an entry normally takes
+     * microseconds.
+     */
     private static final long LOCKED_NS = 100_000_000;
 
-    /** A call goes on after this time even if another mount has taken the file's lease again. */
+    /**
+     * How long a call waits for an attribute refresh. It then continues, even if another mount has
+     * taken the file's lease again.
+     */
     private static final long REFRESH_TIMEOUT_MS = 1_000;
 
     /**
-     * A refresh keeps its thread beyond that timeout, and its caller can point it at a hung file
-     * system by replacing the descriptor. This limit is far above what ordinary programs reach.
+     * Limit on concurrent refreshes. A refresh keeps its thread after it times out, and its caller
+     * can point it at a hung file system by replacing the descriptor. Ordinary applications stay
+     * far below this limit.
      */
     private static final int REFRESHES_MAX = 256;
 
@@ -67,7 +74,10 @@ final class Notifier implements KernelCache {
     private final Requests requests;
     private final Semaphore refreshes = new Semaphore(REFRESHES_MAX);
 
-    /** For each thread that expires a name now: its directory, and since when. */
+    /**
+     * For each thread that is currently expiring a directory entry, the directory and the start
+     * time.
+     */
     private final ConcurrentHashMap<Thread, Expiring> expiring = new ConcurrentHashMap<>();
 
     private final ThreadLocal<NativeBuffer> buffers =
@@ -79,9 +89,9 @@ final class Notifier implements KernelCache {
     private volatile boolean canPrune;
 
     /**
-     * @param threads a pool of platform threads without a limit, ended by {@link #end}
-     * @param nameThreads {@link #NAME_THREADS} platform threads, ended by {@link #end}
-     * @param requests that wait here; the kernel may have locked their directories
+     * @param threads an unbounded pool of platform threads, shut down by {@link #end}
+     * @param nameThreads {@link #NAME_THREADS} platform threads, shut down by {@link #end}
+     * @param requests the requests in progress, whose directories the kernel may have locked
      */
     Notifier(ExecutorService threads, ExecutorService nameThreads, Requests requests) {
         this.threads = new BlockingCalls(threads);
@@ -109,7 +119,10 @@ final class Notifier implements KernelCache {
         return isKnown(inode, run(() -> threads.start(sending)));
     }
 
-    /** The kernel waits for no request here, so the caller's thread sends the notification. */
+    /**
+     * Sends the notification on the caller's thread, because the kernel waits for no request in
+     * this case.
+     */
     @Override
     public synchronized boolean invalidateAttributes(InodeId inode) {
         return threads.isShutdown()
@@ -117,9 +130,9 @@ final class Notifier implements KernelCache {
     }
 
     /**
-     * The kernel also keeps an inode for an expired name, for example after another mount has
-     * renamed the file. Older kernels cannot be told to drop such names, so only small files count
-     * there.
+     * Returns whether the kernel still references an inode. The kernel also keeps an inode for an
+     * expired directory entry, for example after another mount has renamed the file. Older kernels
+     * cannot be told to drop such entries, so on them only small files are reported.
      */
     @Override
     public synchronized boolean isReferenced(InodeId inode, long bytes) {
@@ -206,9 +219,9 @@ final class Notifier implements KernelCache {
     private record Expiring(InodeId directory, long sinceNs) {}
 
     /**
-     * Returns the result of the notification, 0 or a negative errno, and 0 without a mount. An
-     * interrupt does not end the wait: a recall continues only when the kernel has dropped the
-     * pages.
+     * Runs a notification and returns its result: 0 or a negative errno, and 0 if nothing is
+     * mounted. An interrupt does not end the wait, because a recall may continue only after the
+     * kernel has dropped the pages.
      */
     private int run(Supplier<CompletableFuture<Integer>> start) {
         try {
@@ -231,9 +244,10 @@ final class Notifier implements KernelCache {
     }
 
     /**
-     * Expiring a name needs the directory's lock, and no signal can end the wait for it. If a
-     * killed process waits there, it ends only with the call that has the lock, and this mount
-     * would have to answer that call. So such a call gets some time to finish first.
+     * Expires directory entries. This needs the directory's lock, and no signal can interrupt the
+     * wait for it. If this process is killed during that wait, it can exit only after the call that
+     * holds the lock, which this mount would have to reply to. Such a call is therefore given some
+     * time to finish first.
      */
     private int sendNames(InodeId directory, Collection<Name> names) {
         for (Name name : names) {
@@ -263,9 +277,10 @@ final class Notifier implements KernelCache {
     }
 
     /**
-     * Returns 0 or a negative errno, and overwrites the buffer. Newer kernels answer EINVAL to a
-     * malformed notification, and to every one after the unmount (fs/fuse/dev.c). A second one that
-     * a live connection always accepts tells the two apart. The second case gives ENOTCONN.
+     * Sends a notification, overwriting the buffer, and returns 0 or a negative errno. Newer
+     * kernels return EINVAL both for a malformed notification and for any notification after the
+     * unmount (fs/fuse/dev.c). A second notification, which a live connection always accepts,
+     * distinguishes the two cases, and the latter is reported as ENOTCONN.
      */
     int send(NativeBuffer buffer, int code, int bodyBytes) {
         int result = write(buffer, code, bodyBytes);
@@ -289,7 +304,10 @@ final class Notifier implements KernelCache {
         return to.write(buffer, 0, total);
     }
 
-    /** ENOENT: the kernel does not know the inode. ENODEV and ENOTCONN: the mount is gone. */
+    /**
+     * Logs an unexpected result. ENOENT means that the kernel does not know the inode, and ENODEV
+     * and ENOTCONN mean that the mount is gone.
+     */
     private static void report(int result, InodeId inode) {
         Errno errno = Errno.of(-result);
         if (result != 0
@@ -300,7 +318,7 @@ final class Notifier implements KernelCache {
         }
     }
 
-    /** Ends the threads. When this returns true, the device may be closed. */
+    /** Shuts down the threads. If this returns true, the device may be closed. */
     boolean end() {
         synchronized (this) {
             threads.shutdown();

@@ -12,7 +12,10 @@ import org.keelfs.model.IdRanges;
 import org.keelfs.model.LinuxCapability;
 import org.keelfs.model.MappedIds;
 
-/** Reads the credentials of a caller that a FUSE request does not have. Stateless. */
+/**
+ * Reads from /proc the credentials of a caller that a FUSE request does not carry: its
+ * supplementary groups and capabilities. Stateless.
+ */
 public final class ProcessCredentials {
     private static final int[] NO_GROUPS = {};
     private static final int ANCESTORS_MAX = 32;
@@ -35,11 +38,11 @@ public final class ProcessCredentials {
     private ProcessCredentials() {}
 
     /**
-     * The caller with the groups and the effective capabilities of a process or thread. When it has
-     * ended, its request is served without them.
+     * Returns the caller with the groups and effective capabilities of a process or thread. If it
+     * has exited, its request is served without them.
      *
-     * @param pid 0 for a process outside of this PID namespace. The kernel's check of modes and
-     *     ACLs then stands alone: only it knows the groups
+     * @param pid 0 for a process outside this PID namespace. The kernel's check of modes and ACLs
+     *     is then the only one, because only the kernel knows the groups
      */
     public static Caller read(int pid, int uid, int gid) {
         if (pid == 0) {
@@ -59,9 +62,10 @@ public final class ProcessCredentials {
     }
 
     /**
-     * Root of a namespace gets all its capabilities, like root of the host. overlayfs acts with
-     * those of its mounter, which /proc does not show. The mounter may be root of an outer
-     * namespace, where an ancestor of the process runs.
+     * Computes the capabilities of a caller in another user namespace. Root of a namespace gets all
+     * of its capabilities, like root of the host. overlayfs acts with the capabilities of the
+     * process that mounted it, which /proc does not show. That process may be root of an outer
+     * namespace in which an ancestor of the caller runs.
      */
     private static Caller inNamespace(int pid, Caller caller) throws IOException {
         long capabilities = caller.capabilities() & FILE_CAPABILITIES;
@@ -78,7 +82,7 @@ public final class ProcessCredentials {
                 at = Integer.parseInt(Processes.status(at).getOrDefault("PPid", "0"));
             }
         } catch (IOException _) {
-            // An ancestor has ended.
+            // An ancestor has exited.
         }
         return new Caller(
                 caller.uid(),
@@ -121,7 +125,7 @@ public final class ProcessCredentials {
             Path namespace = Files.readSymbolicLink(Path.of("/proc/" + pid + "/ns/user"));
             return namespace.equals(Files.readSymbolicLink(Path.of("/proc/self/ns/user")));
         } catch (IOException e) {
-            // An ordinary user may not see this. Then the answer is no, too.
+            // An ordinary user may not be allowed to read this link, which also means no.
             return false;
         }
     }

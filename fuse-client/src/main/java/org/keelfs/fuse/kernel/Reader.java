@@ -5,8 +5,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A platform thread that reads and serves one request after another until the mount ends. A blocked
- * read would pin the carrier of a virtual thread.
+ * The loop of a platform thread that reads and serves one request after another until the mount
+ * terminates. It is not a virtual thread, because a blocked read would pin the carrier.
  */
 final class Reader implements Runnable {
     private static final Logger LOG = LoggerFactory.getLogger(Reader.class);

@@ -4,22 +4,23 @@ import java.util.OptionalLong;
 import org.keelfs.client.activity.Processes;
 
 /**
- * Tells whether the kernel has applied the reply to a request. The kernel does that in the thread
+ * Detects whether the kernel has applied the reply to a request. The kernel does that in the thread
  * that made the system call, so on a busy host it can happen long after the reply was written, and
- * FUSE does not report it. But the reply makes that thread runnable, and the thread does not sleep
- * again before it has applied the reply. So /proc shows when that is over. Thread-safe.
+ * FUSE does not report it. However, the reply makes that thread runnable, and it does not sleep
+ * again until it has applied the reply, so its state in /proc shows when it is done. Thread-safe.
  */
 final class ReplyDelivery {
     /** Bound while a thread serves a WRITE, or a request that may wait. */
     static final ScopedValue<ReplyDelivery> CURRENT = ScopedValue.newInstance();
 
     /**
-     * A thread that computes after its call never sleeps. It needs microseconds of CPU time to
-     * apply a reply; the rest of this time is a margin for interrupts and for the hypervisor.
+     * CPU time after which a reply is considered applied, because a thread that keeps computing
+     * after its call never sleeps. Applying a reply takes microseconds; the rest is a margin for
+     * interrupts and for the hypervisor.
      */
     private static final long APPLIED_AFTER_CPU_NS = 10_000_000;
 
-    /** A reply of this age counts as applied, so that a later question need not look at /proc. */
+    /** Age at which a reply is considered applied, so that a later check need not read /proc. */
     private static final long APPLIED_AFTER_NS = 1_000_000_000;
 
     private final int thread;
@@ -40,7 +41,10 @@ final class ReplyDelivery {
         writtenNs = OptionalLong.of(System.nanoTime());
     }
 
-    /** Never waits. If the caller cannot be inspected, a written reply counts as applied. */
+    /**
+     * Returns whether the reply has been applied. Never blocks. If the caller cannot be inspected,
+     * a written reply is considered applied.
+     */
     boolean isApplied() {
         OptionalLong written = writtenNs;
         if (written.isEmpty()) {

@@ -16,41 +16,47 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
 /**
- * Requests that moved to threads of their own: their interrupts, and how long they wait.
- * Thread-safe.
+ * Tracks the requests that have moved to threads of their own, in order to interrupt them and to
+ * report how long they have waited. Thread-safe.
  *
- * <p>The kernel sends FUSE_INTERRUPT once, for the first signal of any kind. But programs do not
- * expect EINTR from calls that a local file system never interrupts, and many take it for a disk
- * error. So any signal ends only a wait for a lock. All other waits end when the process is being
- * killed. This is checked until the request is done.
+ * <p>The kernel sends FUSE_INTERRUPT once, for the first signal of any kind. However, applications
+ * do not expect EINTR from calls that a local file system never interrupts, and many mistake it for
+ * a disk error. An ordinary signal therefore interrupts only a wait for a lock. All other waits are
+ * interrupted when the process is being killed, which is polled until the request is done.
  *
- * <p>The kernel sends no interrupt for background requests, such as asynchronous I/O, nor for the
- * FLUSH of a process that exits. So their processes are looked at without one.
+ * <p>The kernel sends no interrupt for background requests, such as asynchronous I/O, or for the
+ * FLUSH of an exiting process. Their processes are therefore polled even without one.
  *
- * <p>A reader may see an interrupt before another reader has entered the request here. Such early
- * interrupts are remembered for a while. Request numbers are never used twice, so an old one does
- * no harm.
+ * <p>One reader may receive an interrupt before another reader has registered the request here.
+ * Such early interrupts are remembered for a while. Request numbers are never reused, so an old one
+ * does no harm.
  */
 final class Requests {
     /** Early interrupts to remember. More than the readers can have in progress. */
     private static final int EARLY_MAX = 256;
 
-    /** Time between two looks into /proc for a request without a signal. */
+    /** Interval between checks of /proc for a request that has received no signal. */
     private static final long POLL_INTERVAL_NS = 500_000_000;
 
     /**
-     * A killed program gets its answer after this time, also if the call waits where no interrupt
-     * ends it.
+     * A killed process gets its reply after this time, even if the call is blocked where no
+     * interrupt reaches it.
      */
     private static final long ABANDON_NS = 3_000_000_000L;
 
-    /** Nobody can kill a process that exits. So it waits only this long for its last close(2). */
+    /**
+     * How long an exiting process waits for its last close(2). The wait is limited because such a
+     * process cannot be killed.
+     */
     private static final long EXIT_NS = 30_000_000_000L;
 
-    /** A read or write counts as stalled after this time. */
+    /** A read or write is considered stalled after this time. */
     private static final long STALLED_NS = 1_000_000_000;
 
-    /** Stalled requests make room for others while their buffers stay below this sum. */
+    /**
+     * Stalled requests are exempted from the background limit only while their buffers total less
+     * than this.
+     */
     private static final long STALLED_BYTES_MAX = 256L << 20;
 
     /**
@@ -94,7 +100,8 @@ final class Requests {
                             && MountInspector.SYNC.equals(
                                     new String(x.stringAt(Getxattr.SIZE), StandardCharsets.UTF_8));
             this.mayWaitForEver = opcode == Opcode.SETLKW;
-            // The kernel names a lock owner when it reads for a system call, not for a page.
+            // The kernel passes a lock owner when it reads for a system call, but not when it
+            // fills a page.
             this.isDirectRead =
                     opcode == Opcode.READ
                             && (x.intAt(ReadIn.READ_FLAGS) & ReadIn.READ_LOCKOWNER) != 0;
@@ -118,7 +125,10 @@ final class Requests {
                     nowNs - sinceNs);
         }
 
-        /** Whether the kernel may hold the directory's lock until this request is answered. */
+        /**
+         * Returns whether the kernel may hold the directory's lock until this request gets its
+         * reply.
+         */
         private boolean mayLock(InodeId directory) {
             return switch (opcode) {
                 case Opcode.GETATTR, Opcode.STATX -> false;
@@ -136,7 +146,8 @@ final class Requests {
         }
 
         /**
-         * Whether no program needs the answer any more, although the kernel has sent no interrupt.
+         * Returns whether no process needs the reply any more, although the kernel has sent no
+         * interrupt.
          */
         private boolean isOrphaned(long nowNs) {
             if (pid == 0 || nowNs - lookedNs < POLL_INTERVAL_NS) {
@@ -144,10 +155,11 @@ final class Requests {
             }
             lookedNs = nowNs;
             if (opcode == Opcode.READ && !isDirectRead) {
-                // Read-ahead outlives its program. The next reader of the page asks again.
+                // Read-ahead outlives its process. The next reader of the page requests it again.
                 return Processes.isBeingKilled(pid);
             }
-            // A thread that has ended is no sign: another one may collect its asynchronous I/O.
+            // A thread that has exited proves nothing, because another thread may collect its
+            // asynchronous I/O.
             return (isDirectRead || opcode == Opcode.WRITE || opcode == Opcode.FLUSH)
                     && (Processes.isSurelyBeingKilled(pid)
                             || (opcode == Opcode.FLUSH
@@ -186,8 +198,8 @@ final class Requests {
     }
 
     /**
-     * Call this before the reply. The reply wakes the program, which may ask for the waits before
-     * this thread runs again.
+     * Marks a request as replied to. Call this before writing the reply, which wakes the
+     * application, because that may query the waiting requests before this thread runs again.
      */
     void onAnswer(Exchange x) {
         Ticket ticket = waiting.get(x.unique());
@@ -266,7 +278,7 @@ final class Requests {
         return false;
     }
 
-    /** The mount has ended, so waits for locks end too. */
+    /** Interrupts all waits for locks, because the mount has terminated. */
     void interruptLockWaits() {
         for (Ticket ticket : waiting.values()) {
             if (ticket.mayWaitForEver) {
@@ -275,7 +287,10 @@ final class Requests {
         }
     }
 
-    /** The mount has ended a moment ago, and nobody takes the answers. */
+    /**
+     * Interrupts all requests. Called shortly after the mount has terminated, when nobody receives
+     * the replies any more.
+     */
     void interruptAll() {
         waiting.values().forEach(Ticket::interrupt);
     }
@@ -313,7 +328,7 @@ final class Requests {
         return waiting.size();
     }
 
-    /** The requests that have no answer yet. */
+    /** Returns the requests that have not been replied to yet. */
     List<WaitingCall> underWay() {
         long nowNs = System.nanoTime();
         return waiting.values().stream()

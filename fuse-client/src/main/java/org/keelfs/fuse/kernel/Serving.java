@@ -16,32 +16,35 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Serves requests on the reader that read them, or on virtual threads when they have to wait. Here
- * failures become errno numbers. Thread-safe.
+ * Decides on which thread a request runs. Each request is first tried without blocking on the
+ * reader thread that read it. If it has to wait, it does so on that reader while enough others
+ * remain free, and otherwise moves to a virtual thread. This class also converts failures to errno
+ * values. Thread-safe.
  */
 final class Serving {
     /**
-     * Size for any request or reply: the headers stand in front of the first page, and one page is
-     * spare.
+     * Buffer size that fits any request or reply. The headers come before the first page of data,
+     * and one page is spare.
      */
     static final int BUFFER_BYTES = MountOptions.WRITE_BYTES_MAX + 2 * NativeBuffer.PAGE;
 
     private static final Logger LOG = LoggerFactory.getLogger(Serving.class);
 
     /**
-     * A request that moves is copied up to this size. A larger one (WRITE) takes its buffer along.
+     * Largest request that is copied when it moves to another thread. A larger one (WRITE) takes
+     * its buffer along.
      */
     private static final int COPIED_MAX = 16 * 1024;
 
-    /** Room for a small reply's body. */
+    /** Maximum size of a small reply's body. */
     private static final int SMALL_REPLY = 16 * 1024;
 
     /** Small replies in progress on virtual threads, 20 KiB each. */
     private static final int SMALL_REPLIES_MAX = 1024;
 
     /**
-     * After this time a request gets a buffer of its own: those of the pool may all wait for silent
-     * nodes.
+     * After waiting this long for the pool, a request allocates its own buffer, because all pooled
+     * buffers may belong to requests that wait for unreachable nodes.
      */
     private static final long POOL_WAIT_MS = 250;
 
@@ -56,7 +59,7 @@ final class Serving {
     private final NativeBufferPool largeRequests;
     private final AtomicInteger readersFree;
 
-    /** Readers that always read on while others wait. */
+    /** Number of readers that keep reading requests while others block. */
     private final int readersMin;
 
     /**
@@ -97,7 +100,7 @@ final class Serving {
         }
     }
 
-    /** Returns false when the request has to wait but may not. */
+    /** Serves a request and replies to it. Returns false if it has to wait but may not block. */
     private boolean serve(Exchange x, boolean mayBlock) {
         try {
             int bytes = mayBlock ? dispatchWaiting(x) : dispatch.serve(x, false);
@@ -139,7 +142,7 @@ final class Serving {
     }
 
     /**
-     * @param bytes of the reply's body
+     * @param bytes the length of the reply's body
      */
     private void count(Exchange x, int bytes) {
         Activity.Kind kind = kind(x.opcode());
@@ -149,7 +152,10 @@ final class Serving {
         }
     }
 
-    /** Null for requests that no program waits for, and for locks, which may take any time. */
+    /**
+     * Returns the category under which a request is counted. It is null for requests that no
+     * application waits for, and for locks, which may take arbitrarily long.
+     */
     private static Activity.@Nullable Kind kind(int opcode) {
         return switch (opcode) {
             case Opcode.READ -> Activity.Kind.READ;
@@ -184,8 +190,9 @@ final class Serving {
     }
 
     /**
-     * A reader waits itself while enough others read on: a change of thread costs as much as a
-     * short request. A wait for a lock may last for ever, and always moves.
+     * Serves a request that has to wait. The reader blocks on it itself as long as enough others
+     * keep reading, because a thread switch costs as much as a short request. A wait for a lock may
+     * last forever, and always moves to another thread.
      */
     private void move(Exchange x) {
         if (x.opcode() != Opcode.SETLKW && waitOnReader(x, readersMin)) {
@@ -199,14 +206,17 @@ final class Serving {
         if (next != null) {
             start(x.moved(next), largeRequests);
         } else if (!waitOnReader(x, 1)) {
-            // All buffers belong to waiting requests, and so do all readers but this one.
-            // Interrupts and releases have to come through, so it reads on.
+            // All buffers, and all readers but this one, are taken by waiting requests. This
+            // reader must keep reading so that interrupts and releases get through.
             LOG.debug("all readers wait; one more buffer for {}", x);
             start(x.moved(new NativeBuffer(BUFFER_BYTES)), null);
         }
     }
 
-    /** Returns false, and does nothing, when fewer than {@code othersMin} others would read on. */
+    /**
+     * Serves a blocking request on this reader. Returns false, and does nothing, if fewer than
+     * {@code othersMin} other readers would remain free.
+     */
     private boolean waitOnReader(Exchange x, int othersMin) {
         boolean waits = readersFree.decrementAndGet() >= othersMin;
         try {
@@ -250,7 +260,7 @@ final class Serving {
         }
     }
 
-    /** About the memory that a waiting request holds outside the pools. */
+    /** Estimates the memory that a waiting request holds outside the pools. */
     static int bufferBytes(Exchange x) {
         return x.length() > COPIED_MAX
                 ? BUFFER_BYTES
@@ -264,8 +274,8 @@ final class Serving {
     }
 
     /**
-     * A program may wait for a lock for ever. Its request holds no buffer meanwhile: otherwise the
-     * program that unlocks might find none.
+     * Serves a request that waits for a lock, possibly forever. It holds no reply buffer while it
+     * waits, because otherwise the application that unlocks might find none.
      */
     private void serveLockWait(Exchange x) {
         Requests.Ticket ticket = requests.enter(x);
@@ -298,8 +308,8 @@ final class Serving {
     }
 
     /**
-     * Like {@link #serve}, for a request whose operation may ask when the kernel has applied the
-     * reply.
+     * Like {@link #serve}, but lets the operation find out through {@link ReplyDelivery} when the
+     * kernel has applied the reply.
      */
     private boolean serveWatched(Exchange x, boolean mayBlock) {
         var delivery = new ReplyDelivery(x.pid());

@@ -8,17 +8,19 @@ import org.keelfs.client.api.SystemCall;
 import org.keelfs.fuse.kernel.protocol.Opcode;
 
 /**
- * Knows which threads have used up the one retry that the kernel makes after ESTALE (retry_estale
- * in linux/namei.h). It sees all answers, so the source of an ESTALE and its directory do not
- * matter. Thread-safe.
+ * Tracks which threads have used up the single retry that the kernel makes after ESTALE
+ * (retry_estale in linux/namei.h), so that the mount knows whether another ESTALE would reach the
+ * application. It sees all replies, so it does not matter where an ESTALE came from or which
+ * directory it concerned. Thread-safe.
  *
- * <p>FUSE does not tell where a system call ends. A retry is over with a request that does the
- * call's work, when the thread is in another call, or after {@link #OUTSIDE_NS}.
+ * <p>FUSE does not report where a system call ends. A retry is considered over after a request that
+ * does the call's actual work, when the thread is in another system call, or after {@link
+ * #OUTSIDE_NS}.
  */
 final class StaleRetries {
     /**
-     * A retry spends at most this time outside of its requests, for example on the lock of a
-     * directory.
+     * The longest time that a retry is assumed to spend outside its requests, for example waiting
+     * for a directory's lock.
      */
     static final long OUTSIDE_NS = 10_000_000_000L;
 
@@ -30,16 +32,16 @@ final class StaleRetries {
     private final IntFunction<SystemCall> calls;
 
     /**
-     * @param calls the present system call of a thread
+     * @param calls returns the current system call of a thread
      */
     StaleRetries(IntFunction<SystemCall> calls) {
         this.calls = calls;
     }
 
     /**
-     * A request is about to be answered. Its thread still waits.
+     * Called just before the reply to a request, while its thread is still waiting.
      *
-     * @param sinceNs {@link System#nanoTime} of its arrival
+     * @param sinceNs {@link System#nanoTime} of the request's arrival
      */
     void onAnswer(int thread, int opcode, boolean stale, long sinceNs) {
         if (thread == 0 || isOnOpenFile(opcode)) {
@@ -62,7 +64,10 @@ final class StaleRetries {
         }
     }
 
-    /** Path walks and permission checks. */
+    /**
+     * Returns whether a request may be part of a path walk or a permission check, which precede the
+     * call's actual work.
+     */
     private static boolean mayPrecedeWork(int opcode) {
         return switch (opcode) {
             case Opcode.LOOKUP, Opcode.GETATTR, Opcode.GETXATTR, Opcode.READLINK, Opcode.ACCESS ->
@@ -71,7 +76,10 @@ final class StaleRetries {
         };
     }
 
-    /** The kernel never repeats these, and their thread may not wait for them. */
+    /**
+     * Returns whether a request operates on an open file. The kernel never retries these, and their
+     * thread might not be waiting for them.
+     */
     private static boolean isOnOpenFile(int opcode) {
         return opcode == Opcode.READ || opcode == Opcode.WRITE || opcode == Opcode.FLUSH;
     }
@@ -90,7 +98,9 @@ final class StaleRetries {
         return !call.isNeverRepeated() && (retry == null || !retry.call.mayBe(call));
     }
 
-    /** Whether ESTALE would now reach a program that has used a path or a descriptor. */
+    /**
+     * Returns whether ESTALE would now reach an application that has used a path or a descriptor.
+     */
     boolean reachesProgram(int thread) {
         return calls.apply(thread).isOrdinary() && !repeats(thread);
     }

@@ -20,7 +20,7 @@ import org.keelfs.model.Name;
 final class TracedRequests {
     private TracedRequests() {}
 
-    /** Records a request that is about to be answered, unless it reads the trace. */
+    /** Records a request just before its reply, unless the request reads the trace itself. */
     static void add(Exchange x, @Nullable Errno errno) {
         String detail = detail(x);
         if (x.opcode() != Opcode.GETXATTR || !detail.startsWith(MountInspector.TRACE)) {

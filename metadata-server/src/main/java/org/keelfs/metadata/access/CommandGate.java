@@ -36,18 +36,19 @@ import org.keelfs.schema.SessionRow;
 import org.keelfs.schema.Tables;
 
 /**
- * Checks the commands of a session below the role root (DESIGN, "Rights"). A command checks its
- * caller itself, but leaves some checks to open(2). A malicious client opens nothing, and names any
+ * Enforces permissions on the commands of an unprivileged session, that is, one whose role is below
+ * root (DESIGN, "Rights"). A command checks its caller itself, but leaves some checks to open(2).
+ * That is not enough against a malicious client, which can skip the open and claim to be any
  * caller.
  */
 public final class CommandGate {
     private CommandGate() {}
 
     /**
-     * The first check, before any lease is recalled for the command: the role, the caller, and the
-     * way to each inode.
+     * The first check, made before any lease is recalled for the command. It verifies the role, the
+     * caller, and that the session can reach each inode.
      *
-     * @return the errno, or null if the command may go on
+     * @return the errno, or null if the command may proceed
      */
     public static @Nullable Errno refusal(
             Tables tables, SessionRow session, Reachability reach, IssuedCommand issued) {
@@ -67,7 +68,8 @@ public final class CommandGate {
         }
         for (InodeId id : named(command)) {
             InodeRow row = tables.inode(id);
-            // A number of another session's pool may get its row before the command is applied.
+            // An inode number from another session's pool may get its row before this command is
+            // applied.
             if (row == null
                     ? !session.pool().contains(id.value())
                     : row.volume() != session.volume()) {
@@ -80,7 +82,10 @@ public final class CommandGate {
         return null;
     }
 
-    /** A mount sends pins and write-backs for all its programs together. */
+    /**
+     * Pins and write-backs have no caller, because a mount sends them on behalf of all its
+     * applications.
+     */
     private static boolean hasCaller(NamespaceCommand<?> command) {
         return !(command instanceof PinCommand || command instanceof WriteBackCommand);
     }
@@ -167,7 +172,10 @@ public final class CommandGate {
         return command.apply(plan, tables, origin);
     }
 
-    /** A group can have fewer rights than the others. So a person must not leave one out. */
+    /**
+     * Adds all of a user's groups to the caller. A group can have fewer permissions than "other",
+     * so a user must not be able to omit one.
+     */
     private static Origin withAllGroups(SessionRights rights, Origin origin) {
         if (!rights.isPerson()) {
             return origin;
@@ -210,7 +218,7 @@ public final class CommandGate {
                             SetSharedCommand _ ->
                             true;
                 };
-        // EPERM is what fs.protected_hardlinks of proc_sys_fs(5) answers.
+        // EPERM matches fs.protected_hardlinks in proc_sys_fs(5).
         FsException.require(
                 allowed,
                 command instanceof LinkCommand ? Errno.EPERM : Errno.EACCES,

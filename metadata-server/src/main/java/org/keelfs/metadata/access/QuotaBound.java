@@ -29,14 +29,21 @@ import org.keelfs.schema.Usage;
 import org.keelfs.schema.XattrRow;
 
 /**
- * The server's own bound, for clients that ignore quotas (DESIGN, "Quotas"). It lies above all that
- * honest mounts can add together. Stateless.
+ * A backstop that the server enforces against clients that ignore quotas (DESIGN, "Quotas"). The
+ * bound is the quota plus a margin that exceeds what all well-behaved mounts can add together, so
+ * they never reach it. Stateless.
  */
 public final class QuotaBound {
-    /** A mount may have a full queue of commands when it hears of a new quota. */
+    /**
+     * Margin of files for each session. A mount may have a full queue of commands when it learns of
+     * a new quota.
+     */
     private static final long FILES_PER_SESSION = 2L * CommandQueue.COMMANDS_MAX;
 
-    /** A mount uses one answer for some levels of new directories. */
+    /**
+     * Deeper than the usual search, because a mount reuses one reply for several levels of new
+     * directories.
+     */
     private static final int DEPTH_MAX = 2 * QuotaSearch.DEPTH_MAX;
 
     private QuotaBound() {}
@@ -44,8 +51,8 @@ public final class QuotaBound {
     /**
      * Throws unless a file may get a new chunk that ends at this offset.
      *
-     * @param file null while its creation is in the queue of its mount. EAGAIN then: the server
-     *     does not know its quotas yet
+     * @param file null while its creation is still queued at its mount; the error is then EAGAIN,
+     *     because the server does not know yet which quotas apply
      */
     public static void requireChunk(
             Tables tables, QuotaSearch search, int volume, @Nullable InodeRow file, long end) {
@@ -103,8 +110,9 @@ public final class QuotaBound {
     }
 
     /**
-     * The same for links and extended attributes. Only for limited sessions: the others are trusted
-     * to stay within the headroom that they have reserved.
+     * Marks the commands of a batch that would exceed the bound by adding hard links or extended
+     * attributes. Used only for unprivileged sessions, because the others are trusted to stay
+     * within the headroom that they have reserved.
      */
     public static void screenGrowth(Tables tables, int volume, List<IssuedCommand> commands) {
         if (commands.stream().allMatch(issued -> extended(issued) == null)
@@ -138,8 +146,8 @@ public final class QuotaBound {
     }
 
     /**
-     * The names and attribute bytes that a batch adds to each inode. A mount reserves no room for a
-     * command that adds no file.
+     * Accumulates the hard links and extended attribute bytes that a batch adds to each inode. A
+     * mount reserves no quota headroom for a command that does not increase the file count.
      */
     private static final class Growth {
         private final Map<InodeId, Integer> names = new LinkedHashMap<>();
@@ -163,7 +171,7 @@ public final class QuotaBound {
         }
     }
 
-    /** The inode to which a command would add a name or an attribute, or null. */
+    /** The inode to which a command would add a hard link or an extended attribute, or null. */
     private static @Nullable InodeId extended(IssuedCommand issued) {
         if (issued.refusal() != null) {
             return null;
@@ -196,14 +204,18 @@ public final class QuotaBound {
         return all;
     }
 
-    /** The margin of the sessions comes on top of this. */
+    /**
+     * The usage to which the sessions' margin is added: the limit, or the usage when the quota was
+     * set if that is higher.
+     */
     private static Usage start(QuotaUse use) {
         return use.quota().limit().max(use.quota().usedWhenSet());
     }
 
     /**
-     * Call this when a volume gets a session or a quota. The margin never shrinks: what a mount has
-     * added stays after its end.
+     * Updates the session count on which the margin is based. Call this when a volume gets a
+     * session or a quota. The margin never shrinks, because what a mount has added remains after
+     * its session ends.
      */
     public static void countSessions(Tables tables, int volume) {
         if (!tables.usage().hasQuotas(volume)) {
@@ -221,7 +233,7 @@ public final class QuotaBound {
         }
     }
 
-    /** One search serves all chunks or commands of a call. */
+    /** Creates a quota search, to be shared by all chunks or commands of a call. */
     public static QuotaSearch search(Tables tables, int volume) {
         return new QuotaSearch(tables, volume, DEPTH_MAX);
     }

@@ -105,8 +105,8 @@ public final class QuotaCheck {
     }
 
     /**
-     * @param from its directory, or the file itself
-     * @param replaced loses its name in the new directory, or null
+     * @param from the inode's current directory, or the file itself
+     * @param replaced the inode whose entry in the new directory is replaced, or null
      */
     private boolean moveFits(
             InodeRow moved, InodeId from, InodeId to, @Nullable InodeRow replaced) {

@@ -13,22 +13,29 @@ import org.keelfs.schema.LinkRow;
 import org.keelfs.schema.Tables;
 
 /**
- * Decides whether a session can get to an inode (DESIGN, "Rights"). Calls name inodes by numbers,
- * and anybody can guess a number. A session reaches the root, each inode on which it has a lease or
- * a pin, and each entry of a directory that it reaches and may search.
+ * Decides whether a session can get to an inode through the directory tree (DESIGN, "Rights"). The
+ * check is needed because calls identify inodes by number, and anybody can guess a number. A
+ * session reaches the root, each inode on which it has a lease or a pin, and each entry of a
+ * directory that it reaches and may search.
  *
- * <p>An object serves one call, and remembers the directories that were reached.
+ * <p>An instance serves one call, and caches the directories that were reached.
  */
 public final class Reachability {
-    /** Names of a file that are tried. A lookup by any further name gives a lease. */
+    /**
+     * Maximum number of a file's hard links that are tried. A lookup through any further link
+     * grants a lease, which makes the file reachable.
+     */
     private static final int LINKS_MAX = 256;
 
-    /** After so many names in one call, only the first name of a file is tried. */
+    /**
+     * After this many hard links have been read in one call, only the first link of each file is
+     * tried.
+     */
     private static final int CALL_LINKS_MAX = 131_072;
 
     /**
-     * Directories that one call reads: a fraction of a second. An honest mount has leases on its
-     * way.
+     * Maximum number of directories that one call reads, which takes a fraction of a second. A
+     * well-behaved mount holds leases along the path.
      */
     private static final int STEPS_MAX = 32_768;
 

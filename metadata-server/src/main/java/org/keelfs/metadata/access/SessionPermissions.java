@@ -15,9 +15,10 @@ import org.keelfs.schema.NamespaceTables;
 import org.keelfs.schema.XattrRow;
 
 /**
- * Whether modes and ACLs allow something to one of the ids of a session (DESIGN, "Rights"). The
- * server sees no open files. So, as in NFS, an owner may do everything, and the right to write or
- * execute a file includes the right to read it (RFC 1813, section 4.4).
+ * Decides whether an inode's mode and ACL permit an operation to any of a session's user and group
+ * ids (DESIGN, "Rights"). The server does not see open files, so, as in NFS, the owner may do
+ * everything, and permission to write or execute a file implies permission to read it (RFC 1813,
+ * section 4.4).
  */
 public final class SessionPermissions {
     /** What a session wants to do with an inode. */
@@ -86,7 +87,8 @@ public final class SessionPermissions {
             return true;
         }
         boolean listed = row.hasXattrBit(InodeRow.ACCESS_ACL) && (inode.mode() & 0070) != 0;
-        // A host may act as a user without any group. A person is always in her groups.
+        // A host may act as a user without any group, but a user's session always has the user's
+        // groups.
         if (!rights.isPerson() && (inode.mode() & mask) == mask) {
             return true;
         }

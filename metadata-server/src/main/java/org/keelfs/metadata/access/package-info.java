@@ -1,6 +1,9 @@
 /**
- * The server's checks of rights and quotas for the commands of a session. They have no I/O, clock
- * or thread.
+ * Server-side enforcement of permissions and quotas, for clients that cannot be trusted to enforce
+ * them. {@link CommandGate} checks each command of an unprivileged session, using {@link
+ * Reachability} to decide whether the session can get to an inode and {@link SessionPermissions} to
+ * evaluate modes and ACLs. {@link QuotaCheck} checks quotas exactly when a mount asks for it, and
+ * {@link QuotaBound} stops clients that ignore quotas. These classes have no I/O, clock or thread.
  */
 @NullMarked
 package org.keelfs.metadata.access;

@@ -15,7 +15,10 @@ import org.keelfs.wire.proto.MetadataProto.Blocker;
 import org.keelfs.wire.proto.MetadataProto.ExplainReply;
 import org.keelfs.wire.proto.MetadataProto.ExplainRequest;
 
-/** Tells a mount for which other mounts it waits. Confined to the service's executor. */
+/**
+ * Tells a mount which other mounts hold the leases or locks that it is waiting for. Confined to the
+ * service's executor.
+ */
 public final class Blockers {
     private final LeaseTable leases;
     private final LockTable locks;
@@ -36,7 +39,7 @@ public final class Blockers {
         this.clock = clock;
     }
 
-    /** Answers EXPLAIN. */
+    /** Handles the EXPLAIN call. */
     void explain(RpcRequest rpc, ExplainRequest request) {
         Session asking = sessions.require(request.getSession(), rpc.peer());
         List<Blocker> all =

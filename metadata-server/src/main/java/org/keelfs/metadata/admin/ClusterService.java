@@ -48,7 +48,10 @@ import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Calls about volumes and the state of the cluster. Confined to the service's executor. */
+/**
+ * Handles the calls that create and list volumes, report the state and free space of the cluster,
+ * and control the healing rate. Confined to the service's executor.
+ */
 public final class ClusterService {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterService.class);
 
@@ -96,7 +99,7 @@ public final class ClusterService {
                         .read(tables -> SetHealingTransaction.inEffect(tables, configuredRate)));
     }
 
-    /** Adds the calls that this service answers. */
+    /** Registers the calls that this service handles. */
     public void addTo(RpcRoutes routes) {
         routes.add(Rpcs.VOLUME, this::volume);
         routes.add(Rpcs.HEAL, this::heal);
@@ -120,7 +123,10 @@ public final class ClusterService {
         rpc.reply(reply.addAllMembers(group.status()).build());
     }
 
-    /** A mount is reached over its own connection only. */
+    /**
+     * Forwards a DIAGNOSE call to a mount, which can be reached only over the connection that it
+     * opened.
+     */
     private void diagnose(RpcRequest rpc, SessionId mount) {
         Session session = sessions.find(mount);
         RpcPeer peer = session == null ? null : session.peer();
@@ -161,7 +167,7 @@ public final class ClusterService {
         }
     }
 
-    /** The volumes that a caller may know of. The dashboard asks without a certificate. */
+    /** The volumes that are visible to a caller. The dashboard calls without a certificate. */
     private List<VolumeRow> volumes(RpcRequest rpc) {
         if (rpc.role() == Role.ADMIN) {
             return log.read(tables -> tables.volumes());
@@ -177,8 +183,8 @@ public final class ClusterService {
     }
 
     /**
-     * The removals that a caller could have ordered. The monitor asks as an administrator without a
-     * certificate.
+     * The volume removals that the caller would have been permitted to request. The monitor calls
+     * as an administrator without a certificate.
      */
     private List<VolumeRemoval> removals(RpcRequest rpc) {
         return log.read(
@@ -260,7 +266,7 @@ public final class ClusterService {
                                 executor);
     }
 
-    /** Pauses healing, or changes its speed. A restart of the server does not end this. */
+    /** Pauses healing or changes its rate. The setting survives a restart of the server. */
     private void heal(RpcRequest rpc, HealRequest request) {
         CallAnswers.send(
                 rpc,
@@ -276,10 +282,13 @@ public final class ClusterService {
                                 executor));
     }
 
-    /** Space for a user of the volume: bytes of files, of which free ones can really be placed. */
+    /**
+     * Reports space as a user of the volume sees it: in bytes of file data, counting as free only
+     * what can really be placed.
+     */
     public void statfs(RpcRequest rpc, int volume) {
         if (nodes.expectsReports(clock.nanoTime())) {
-            // An answer would show a full or much smaller cluster. The mount asks again.
+            // A reply now would show a full or much smaller cluster. The mount retries.
             rpc.fail(RpcStatus.BUSY, "storage nodes have yet to report their space");
             return;
         }

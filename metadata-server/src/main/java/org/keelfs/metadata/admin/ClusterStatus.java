@@ -46,8 +46,8 @@ import org.keelfs.wire.proto.MetadataProto.StatusReply;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotCounts;
 
 /**
- * Puts the state of the cluster into one message: for administrators, the dashboard and the alerts.
- * Confined to the service's executor.
+ * Collects the state of the cluster into one message, for administrators, the dashboard and the
+ * alerts. Confined to the service's executor.
  */
 public final class ClusterStatus {
     /** The limit of the field cut_off_mount, with its tag and length. */
@@ -86,9 +86,10 @@ public final class ClusterStatus {
     }
 
     /**
-     * The state now.
+     * Returns the current state.
      *
-     * @param withMounts also what happens on each mount, with paths of files: for administrators
+     * @param withMounts whether to include the activity of each mount, with file paths; for
+     *     administrators only
      */
     StatusReply read(boolean withMounts) {
         StatusReply.Builder reply =
@@ -110,7 +111,8 @@ public final class ClusterStatus {
                         .setLostSectors(healer.lostRanges().sectorCount())
                         .setCounted(census.isComplete());
         var shortOfReplicas = census.shortOfReplicas();
-        // The census may name chunks that are deleted by now. A part must not exceed the whole.
+        // The census may include chunks that have since been deleted, and their count must not
+        // exceed the total.
         long shortCount = shortOfReplicas.values().stream().mapToLong(Long::longValue).sum();
         log.read(
                 tables ->
@@ -186,7 +188,10 @@ public final class ClusterStatus {
                 .forEach(reply::addMounts);
     }
 
-    /** A mount without a connection may be dead, so its last report does not count. */
+    /**
+     * Adds to each node the number of mounts that cannot reach it. A disconnected mount may be
+     * dead, so its last report is ignored.
+     */
     private void addCutOffMounts(StatusReply.Builder reply, boolean withNames) {
         Map<Integer, NodeStatus.Builder> byNumber = new HashMap<>();
         reply.getNodesBuilderList().forEach(node -> byNumber.put(node.getNode(), node));
@@ -201,7 +206,10 @@ public final class ClusterStatus {
         }
     }
 
-    /** A limited mount could give the name of another host. */
+    /**
+     * Names a reporting mount. An unprivileged mount is named by its certificate, because it could
+     * claim the name of another host.
+     */
     private static String reporter(Session session) {
         return session.rights().isLimited() && session.peer() instanceof RpcPeer peer
                 ? peer.commonName()
@@ -209,9 +217,9 @@ public final class ClusterStatus {
     }
 
     /**
-     * Tries to place a chunk for each number of replicas. The free space is that of the volume with
-     * the most replicas. A volume with too few nodes is another problem than a full disk, so it
-     * does not count for the space.
+     * Adds the used and free space, by trying to place a chunk for each replica count in use. The
+     * free space is that of the volume with the most replicas. A volume with too few nodes is
+     * ignored here, because that is a different problem from a full disk.
      */
     private void addSpace(StatusReply.Builder reply, boolean withNames, long nowNs) {
         var volumes = new TreeMap<Integer, String>();
@@ -246,7 +254,10 @@ public final class ClusterStatus {
         return leaving.contains(row.id()) ? NodeState.HEALING_AWAY : NodeState.SILENT;
     }
 
-    /** Leaves out an overlong claimed location. The name of a cut-off mount is added later. */
+    /**
+     * Omits a claimed location that is too long. It allows for the name of a mount that cannot
+     * reach the node, which is added later.
+     */
     private static NodeStatus shortened(NodeStatus node) {
         int bytes = node.getSerializedSize() + CUT_OFF_MOUNT_BYTES_MAX;
         return node.hasClaimedRack() && bytes > MessageLimits.NODE_SHOWN_BYTES_MAX
@@ -275,7 +286,7 @@ public final class ClusterStatus {
                 .setLastErrorMs(report.lastErrorMs())
                 .setDiskFailing(report.diskFailing())
                 .setDiskStalledMs(node.diskStalledMs())
-                // A node that has just ended misses writes from now on.
+                // A node that has just stopped misses writes from now on.
                 .setCatchingUp(
                         nodes.answers(row.id(), nowNs)
                                 ? nodes.isCatchingUp(node, nowNs)
@@ -328,7 +339,8 @@ public final class ClusterStatus {
         PackTotals totals = log.read(tables -> tables.packs().totals());
         long incomplete = census.incompletePacks();
         long unreadable = census.unreadablePacks();
-        // The census may name packs that are deleted by now. A part must not exceed the whole.
+        // The census may include packs that have since been deleted, and their count must not
+        // exceed the total.
         return PackCounts.newBuilder()
                 .setPacks(Math.max(totals.packs(), incomplete))
                 .setDegraded(incomplete - unreadable)

@@ -18,8 +18,8 @@ import org.keelfs.wire.proto.MetadataProto.DeviceStatus;
 import org.keelfs.wire.proto.MetadataProto.VolumeDetails;
 
 /**
- * Reads the block devices and the pack rules of a volume, for administrators. Both are files and
- * attributes that clients have stored.
+ * Reads a volume's block devices and its rules for erasure-coded chunks (packs), for
+ * administrators. Clients store both as ordinary files and attributes.
  */
 final class DeviceLists {
     /** The limits of VolumeDetails and of DeviceStatus. Other calls wait during this read. */
@@ -68,7 +68,10 @@ final class DeviceLists {
                 .build();
     }
 
-    /** A mount chooses its name. 100 characters take up to 300 bytes. */
+    /**
+     * Describes a user of a device. The name is truncated because the mount chooses it; 100
+     * characters take up to 300 bytes.
+     */
     private static String user(Blocker user) {
         return "%.100s%s"
                 .formatted(user.getHolder(), user.getDisconnected() ? " (disconnected)" : "");

@@ -46,10 +46,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Orders of administrators about storage nodes. An order is refused if the cluster could not work
- * after it. The decision first asks the nodes: heartbeats show a death only after some seconds. A
- * silent node delays that, so the chunks are counted afterwards. Confined to the service's
- * executor.
+ * Handles administrators' requests to remove, drain or maintain a storage node, or to accept its
+ * new location. A request is rejected if the cluster could not operate after it. Before deciding,
+ * the service probes the nodes, because heartbeats reveal a failure only after some seconds. An
+ * unresponsive node delays the probe, so the chunks are counted afterwards. Confined to the
+ * service's executor.
  */
 public final class NodeAdminService {
     private static final Logger LOG = LoggerFactory.getLogger(NodeAdminService.class);
@@ -77,7 +78,7 @@ public final class NodeAdminService {
         this.healer = healer;
     }
 
-    /** Adds the calls that this service answers. */
+    /** Registers the calls that this service handles. */
     public void addTo(RpcRoutes routes) {
         routes.add(Rpcs.REMOVE_NODE, this::remove);
         routes.add(Rpcs.CHANGE_NODE, this::change);
@@ -88,7 +89,10 @@ public final class NodeAdminService {
         decide(Rpcs.ACCEPT_NODE, rpc, false, _ -> acceptLocation(request));
     }
 
-    /** All stores of the name move, so that a later store inherits the new location. */
+    /**
+     * Accepts the location that a node claims. All stores with the node's name are updated, so that
+     * a later store inherits the new location.
+     */
     private CompletableFuture<NodeReply> acceptLocation(AcceptNodeRequest request) {
         List<NodeRow> stores =
                 request.getId() == 0
@@ -139,8 +143,8 @@ public final class NodeAdminService {
                     if (!request.getForce()) {
                         Set<NodeId> staying = requireMajorities(row, answering);
                         requireOtherNodes(row, _ -> true, "add a node first, or use --force");
-                        // No node catches up before the end of a restore, which waits for this
-                        // removal.
+                        // Skipped during a restore, because no node catches up until the restore
+                        // ends, and the restore waits for this removal.
                         if (!log.read(Restores::isPending)) {
                             requireCurrent(row, staying);
                         }
@@ -154,7 +158,10 @@ public final class NodeAdminService {
                 });
     }
 
-    /** Drains a node, announces its maintenance, or ends both. Answers how many chunks it has. */
+    /**
+     * Drains a node, announces its maintenance, or ends both. Replies with the number of chunks
+     * that it holds.
+     */
     private void change(RpcRequest rpc, ChangeNodeRequest request) {
         boolean asks = !request.getWaits() && request.getDuty() != NodeDuty.SERVES;
         decide(
@@ -174,8 +181,8 @@ public final class NodeAdminService {
     }
 
     /**
-     * @param asks whether the order needs the nodes that answer
-     * @param order refuses by an FsException
+     * @param asks whether the request needs to know which nodes respond
+     * @param order carries out the request, or rejects it with an FsException
      */
     private void decide(
             Rpc<?, NodeReply> type,
@@ -209,7 +216,7 @@ public final class NodeAdminService {
         return census.lossOf(row.id(), Set.of()).held() + census.packs().heldBy(row.id());
     }
 
-    /** The node's row after this order. */
+    /** Returns the node's row as it will be after this request. */
     private NodeRow ordered(ChangeNodeRequest request, NodeRow before, Set<NodeId> answering) {
         if (request.getWaits()) {
             if (!before.draining()) {
@@ -246,8 +253,9 @@ public final class NodeAdminService {
     }
 
     /**
-     * A node under maintenance may be switched off at any moment, so it does not count. Returns the
-     * nodes that do.
+     * Throws unless the data stays available without the leaving node, and returns the nodes that
+     * remain available. A node under maintenance is not one of them, because it may be switched off
+     * at any moment.
      */
     private Set<NodeId> requireMajorities(NodeRow leaving, Set<NodeId> answering) {
         Set<NodeId> staying =
@@ -297,7 +305,8 @@ public final class NodeAdminService {
     }
 
     /**
-     * Programs would wait while a seal brings the missed writes. EAGAIN: the command asks again.
+     * Throws unless the remaining nodes are up to date, because otherwise applications would wait
+     * while a seal transfers the missed writes. On EAGAIN the command retries.
      */
     private void requireCurrent(NodeRow leaving, Set<NodeId> staying) {
         Predicate<ChunkId> shared =
@@ -358,7 +367,10 @@ public final class NodeAdminService {
         requireVolumes(leaving, replicas -> left >= replicas, ": " + advice);
     }
 
-    /** A volume that has too few nodes already does not stop an order. */
+    /**
+     * Throws if a volume would be left with too few nodes. A volume that already has too few does
+     * not block the request.
+     */
     private void requireVolumes(NodeRow leaving, IntPredicate works, String advice) {
         long all = names(rows());
         for (VolumeRow volume : log.read(tables -> tables.volumes())) {
@@ -375,7 +387,7 @@ public final class NodeAdminService {
         }
     }
 
-    /** Two replicas of a chunk never share a certificate. */
+    /** Counts distinct node names, because two replicas of a chunk never share a certificate. */
     private static long names(Stream<NodeRow> rows) {
         return rows.map(NodeRow::name).distinct().count();
     }
@@ -419,7 +431,7 @@ public final class NodeAdminService {
         return by.value();
     }
 
-    /** One or more stores, the oldest first. */
+    /** Returns the stores with this name, oldest first. Throws if there are none. */
     private List<NodeRow> storesOf(String name) {
         List<NodeRow> stores = rows().filter(row -> row.name().equals(name)).toList();
         if (stores.isEmpty()) {

@@ -1,4 +1,7 @@
-/** Answers administrators: status, volumes, healing and changes of nodes. */
+/**
+ * The services for administrators: cluster status, volumes, control of healing, and changes to
+ * storage nodes.
+ */
 @NullMarked
 package org.keelfs.metadata.admin;
 

@@ -14,7 +14,10 @@ import org.keelfs.wire.proto.AuditProto.AuditSource;
 import org.keelfs.wire.proto.AuditProto.AuditVerifyReply;
 import org.keelfs.wire.proto.AuditProto.AuditVerifyRequest;
 
-/** Checks the hash chains of the audit log, one page at a time. Stateless. */
+/**
+ * Verifies the hash chains of the audit log, one page at a time, to detect records that were
+ * changed or removed. Stateless.
+ */
 public final class AuditCheck {
     private static final int PAGE_ROWS = 1_000;
     private static final long PAGE_BYTES = 4 << 20;

@@ -17,22 +17,26 @@ import org.keelfs.rpc.RpcPeer;
 import org.keelfs.wire.proto.AuditProto.AuditEvent;
 
 /**
- * Writes the events that are no part of a namespace command, about once a second and without a sync
- * of their own. Thread-safe.
+ * Writes the audit events that are not part of a namespace command. Events are queued and written
+ * in batches about once a second, without a sync of their own. Thread-safe.
  */
 public final class AuditLog implements AuditSink, AutoCloseable {
     /**
-     * The holder of failed logins and the like. Their names may be invented, so they have one share
-     * together.
+     * The holder to which failed logins and similar events are charged. Their names may be forged,
+     * so they all share one allowance.
      */
     private static final String STRANGERS = "(strangers)";
 
     private static final long INTERVAL_NS = 1_000_000_000L;
 
-    /** Events of one tick: some ten milliseconds of the executor. */
+    /**
+     * Maximum events written in one tick, which occupies the executor for some ten milliseconds.
+     */
     private static final int TICK_EVENTS = 4_096;
 
-    /** Events that a reader of the log, or the end of a term, waits for. */
+    /**
+     * Maximum events written by a flush, for which a reader of the log or the end of a term waits.
+     */
     private static final int FLUSH_EVENTS = 65_536;
 
     private final MetadataLog log;
@@ -82,7 +86,7 @@ public final class AuditLog implements AuditSink, AutoCloseable {
         add(errno == null ? who : STRANGERS, event);
     }
 
-    /** An event of a session. A person's session has only one user. */
+    /** Queues an event of a session. A user's session has only one uid. */
     void add(String holder, Session session, AuditEvent.Builder event, @Nullable Name name) {
         if (session.rights().isPerson()) {
             CommandTrail.setUser(event, session.rights(), 0);
@@ -91,7 +95,7 @@ public final class AuditLog implements AuditSink, AutoCloseable {
         queue.add(holder, new Pending(event.build(), session.volume(), name), !onlyCounts);
     }
 
-    /** An event without a path. */
+    /** Queues an event without a path. */
     void add(String holder, AuditEvent.Builder event) {
         queue.add(
                 holder,

@@ -13,9 +13,10 @@ import org.keelfs.wire.proto.AuditProto.AuditEvent;
 import org.keelfs.wire.proto.AuditProto.AuditSource;
 
 /**
- * The events that wait for their record, by holder. A holder with too many events gets them counted
- * instead of listed, and takes no room from others. Its reports, its failures and its other events
- * wait apart, so a flood of one kind hides no other kind. Thread-safe.
+ * Buffers audit events until they are written, separately for each certificate holder. When a
+ * holder has too many events, the excess is only counted instead of listed, so that it takes no
+ * buffer space from others. A holder's reports, failures and other events are queued in separate
+ * lanes, so that a flood of one kind cannot hide another. Thread-safe.
  */
 final class AuditQueue {
     static final String NOT_LISTED = AuditTexts.NOT_LISTED;
@@ -23,12 +24,18 @@ final class AuditQueue {
     /** Events of one record. */
     private static final int RECORD_EVENTS = 1_024;
 
-    /** Events of one lane, and of all lanes: two reports of a mount, and about 20 MB of heap. */
+    /**
+     * Maximum events in one lane, which is two reports of a mount. The limit for all lanes, below,
+     * is about 20 MB of heap.
+     */
     private static final int HOLDER_EVENTS_MAX = 20_000;
 
     private static final int EVENTS_MAX = 100_000;
 
-    /** A lane always has room for this many events of each uid, or of uids with one remainder. */
+    /**
+     * A lane always accepts this many events for each uid. Uids with the same remainder share the
+     * allowance.
+     */
     private static final int SURE_EVENTS = 128;
 
     private static final int UID_REMAINDERS = 31;
@@ -50,7 +57,7 @@ final class AuditQueue {
     private int eventCount;
 
     /**
-     * @param listed false: the event is only counted
+     * @param listed if false, the event is only counted
      */
     synchronized void add(String holder, Pending pending, boolean listed) {
         AuditEvent event = pending.event();
@@ -76,7 +83,10 @@ final class AuditQueue {
         return Math.floorMod(event.getUid(), UID_REMAINDERS);
     }
 
-    /** Takes the next record's events, from each lane in turn. Null: nothing waits. */
+    /**
+     * Takes the events for the next record, serving the lanes in turn. Returns null if the queue is
+     * empty.
+     */
     synchronized @Nullable Batch take() {
         Map.Entry<Lane, Waiting> first = lanes.pollFirstEntry();
         if (first == null) {

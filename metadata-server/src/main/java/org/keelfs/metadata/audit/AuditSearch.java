@@ -16,10 +16,10 @@ import org.keelfs.wire.proto.AuditProto.AuditRecord;
 
 /** Finds the entries of the audit log that a request asks for, one page at a time. */
 public record AuditSearch(AuditTables rows, AuditReadRequest request) {
-    /** Begins the name in the certificate of a person. */
+    /** Prefix of the name in a user's certificate. */
     private static final String PERSON = "user:";
 
-    /** Records that one call looks at, in each chain. */
+    /** Maximum records that one call examines in each chain. */
     private static final int PAGE_ROWS = 2_000;
 
     private static final long PAGE_BYTES = 2 << 20;
@@ -86,8 +86,8 @@ public record AuditSearch(AuditTables rows, AuditReadRequest request) {
     }
 
     /**
-     * The greatest number up to which all records are older. The search takes the leaders' clocks
-     * for monotonic.
+     * Returns the greatest record number up to which all records are older than the time. The
+     * binary search assumes that the leaders' clocks are monotonic.
      */
     private long lastBefore(long timeMs) {
         long low = 0;
@@ -144,7 +144,8 @@ public record AuditSearch(AuditTables rows, AuditReadRequest request) {
     }
 
     /**
-     * A wanted path without a volume matches in every volume. It also matches in every snapshot.
+     * Whether a path is at or below the requested path. A requested path without a volume matches
+     * in every volume. It also matches in every snapshot.
      */
     private boolean isBelow(String path) {
         return isLiterallyBelow(path)

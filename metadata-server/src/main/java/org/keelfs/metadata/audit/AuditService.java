@@ -11,12 +11,12 @@ import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.AuditTables;
 
 /**
- * Answers the calls that read and check the audit log. Thread-safe.
+ * Handles the calls that read and verify the audit log. Thread-safe.
  *
- * @param readers runs the reads, so that commands go on meanwhile
+ * @param readers runs the reads, so that they do not block commands
  */
 public record AuditService(MetadataLog log, AuditLog audit, Executor readers) {
-    /** Adds the calls that this service answers. */
+    /** Registers the calls that this service handles. */
     public void addTo(RpcRoutes routes) {
         routes.add(
                 Rpcs.AUDIT_READ,
@@ -32,7 +32,8 @@ public record AuditService(MetadataLog log, AuditLog audit, Executor readers) {
     }
 
     /**
-     * @param first the first page of a caller, which gets all events up to now
+     * @param first whether this is the caller's first page, before which all queued events are
+     *     flushed
      */
     private void answer(RpcRequest rpc, boolean first, Function<AuditTables, MessageLite> page) {
         if (first) {

@@ -6,22 +6,22 @@ import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.InodeId;
 
 /**
- * Takes the events of the audit log that are no part of a namespace command. Thread-safe, and never
+ * Receives the audit events that are not part of a namespace command. Thread-safe, and never
  * blocks.
  */
 public interface AuditSink {
     /**
-     * The server has refused a call of a session for lack of a right.
+     * Records that the server denied a session's call for lack of permission.
      *
-     * @param action what the session wanted, for example "lookup" or "write"
+     * @param action what the session requested, for example "lookup" or "write"
      */
     void onRefused(Session session, String action, InodeId inode, Errno errno);
 
     /**
-     * A login, or another event that no authenticated call carries.
+     * Records a login, or another event that is not part of an authenticated call.
      *
-     * @param who name of the person or host; the caller may have invented it
-     * @param errno null: done
+     * @param who name of the user or host; the caller may have forged it
+     * @param errno the error, or null on success
      */
     void onEvent(String who, String action, String detail, @Nullable Errno errno);
 }

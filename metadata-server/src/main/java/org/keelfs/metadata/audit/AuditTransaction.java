@@ -16,9 +16,9 @@ import org.keelfs.schema.Tables;
 import org.keelfs.wire.proto.AuditProto.AuditEvent;
 import org.keelfs.wire.proto.AuditProto.AuditRecord;
 
-/** The commands that write to the audit log, beside those of the namespace. */
+/** The transactions that write to the audit log, other than namespace commands. */
 sealed interface AuditTransaction extends Transaction<Boolean> {
-    /** A server begins to lead. */
+    /** Applied when a server becomes the leader. */
     record Begin(long limitBytes, long nowMs) implements AuditTransaction {
         @Override
         public Boolean apply(Tables tables) {
@@ -27,7 +27,7 @@ sealed interface AuditTransaction extends Transaction<Boolean> {
         }
     }
 
-    /** Entries are missing or changed. */
+    /** Records that entries of the audit log are missing or were changed. */
     record Gap(String action, String text, long nowMs) implements AuditTransaction {
         @Override
         public Boolean apply(Tables tables) {
@@ -37,18 +37,18 @@ sealed interface AuditTransaction extends Transaction<Boolean> {
     }
 
     /**
-     * An event whose path is still to be found.
+     * An event whose path has not been resolved yet.
      *
      * @param volume of the event's inode
-     * @param name not null: the inode is the directory of this name
+     * @param name if not null, the event concerns this entry, and the inode is its directory
      */
     record Pending(AuditEvent event, int volume, @Nullable Name name) {}
 
-    /** Events of one holder. */
+    /** Appends the events of one certificate holder. */
     record Append(AuditStamp stamp, List<Pending> pending) implements AuditTransaction {
         /**
-         * Rows that one record reads for its paths, bytes. Further events get only their inode
-         * numbers.
+         * Maximum bytes of rows that one record reads to resolve its paths. Further events get only
+         * their inode numbers.
          */
         private static final int READ_BYTES_MAX = 8 << 20;
 
@@ -94,7 +94,10 @@ sealed interface AuditTransaction extends Transaction<Boolean> {
             return true;
         }
 
-        /** A file may be removed between its open and the report of the open. */
+        /**
+         * Returns the paths of recently removed files by inode number, because a file may be
+         * removed between its open and the report of the open.
+         */
         private static Map<Long, String> latelyRemoved(AuditChains chains) {
             Map<Long, String> paths = new HashMap<>();
             long last = chains.lastNumber();

@@ -9,8 +9,9 @@ import org.keelfs.wire.proto.AuditProto.AuditPoint;
 import org.keelfs.wire.proto.MetadataProto.LogMark;
 
 /**
- * Compares the audit log with the marks that nodes show, and records each contradiction in the log:
- * the node gets a new mark next. Confined to the service's executor.
+ * Detects tampering with the audit log by comparing it with the marks (signed log positions) that
+ * storage nodes keep and present. Each contradiction is recorded in the log, because the node's
+ * mark is replaced by a new one afterwards. Confined to the service's executor.
  */
 public final class AuditWitnesses {
     private final MetadataLog log;
@@ -22,7 +23,10 @@ public final class AuditWitnesses {
     /** The last record of the main chain that was dropped when this term began. */
     private final long droppedAtStart;
 
-    /** What this term has recorded. All nodes tell of the same gap, and a node may ask for ever. */
+    /**
+     * The findings already recorded in this term. They are deduplicated because all nodes report
+     * the same gap, and a node may retry indefinitely.
+     */
     private final Set<String> recorded = new HashSet<>();
 
     public AuditWitnesses(MetadataLog log, Clock clock) {
@@ -32,7 +36,7 @@ public final class AuditWitnesses {
         this.droppedAtStart = log.read(tables -> new AuditChains(tables.audit()).lastDropped());
     }
 
-    /** A node shows a mark of this database. */
+    /** Called when a node presents a mark of this database. */
     public void onKnownMark(LogMark mark, String node) {
         long number =
                 log.read(
@@ -61,7 +65,8 @@ public final class AuditWitnesses {
     }
 
     /**
-     * A node shows a mark that a restore covers. A forger of the log may have invented the restore.
+     * Called when a node presents a mark that a restore accounts for. It is still checked, because
+     * an attacker who forged the log may also have faked the restore.
      */
     public void onCoveredMark(LogMark mark, String node) {
         if (log.read(tables -> new AuditChains(tables.audit()).contradicted(mark.getAuditList()))
@@ -72,7 +77,7 @@ public final class AuditWitnesses {
         }
     }
 
-    /** A node shows a mark of a later state of the database. */
+    /** Called when a node presents a mark of a later state of the database. */
     public void onLaterMark(LogMark mark, String node) {
         long known = mark.getAuditList().stream().mapToLong(AuditPoint::getRecord).max().orElse(0);
         note(
@@ -83,7 +88,8 @@ public final class AuditWitnesses {
     }
 
     /**
-     * A node shows a mark with a wrong signature. A forger of the log may have replaced the key.
+     * Called when a node presents a mark with an invalid signature. An attacker who forged the log
+     * may have replaced the key.
      */
     public void onForeignMark(String node) {
         note(

@@ -44,8 +44,9 @@ import org.keelfs.wire.proto.PackProto.PackGrant;
 import org.keelfs.wire.proto.PeopleProto.ChangePeopleRequest;
 
 /**
- * Watches the calls of a term, and records them with their results. A new kind of call is recorded
- * unless it is {@link Rpc.Trait#ROUTINE}. Thread-safe.
+ * Intercepts the calls of a term and records them in the audit log with their results. Every kind
+ * of call, including one added later, is recorded unless it is {@link Rpc.Trait#ROUTINE}.
+ * Thread-safe.
  */
 public final class AuditedCalls {
     private final AuditLog log;
@@ -62,7 +63,8 @@ public final class AuditedCalls {
     }
 
     /**
-     * The same handler, with its calls recorded. A call that is watched already is recorded once.
+     * Wraps a handler so that its calls are recorded. A call that is already wrapped is recorded
+     * only once.
      */
     public RpcHandler around(RpcHandler service) {
         return rpc ->
@@ -72,7 +74,7 @@ public final class AuditedCalls {
                                 : new WatchedCall(rpc));
     }
 
-    /** Whether a request only asks, or goes on with a command that is on record. */
+    /** Whether a request is only a query, or continues a command that has already been recorded. */
     private static boolean isQuiet(Message request) {
         return switch (request) {
             case RenewRequest _,
@@ -97,8 +99,8 @@ public final class AuditedCalls {
         private volatile @Nullable Message request;
 
         /**
-         * Of a layout or a pack, when its call began: the session may end before the answer.
-         * Confined to the executor.
+         * The session that requested a layout or an erasure-coded chunk (pack), captured when the
+         * call began because the session may end before the reply. Confined to the executor.
          */
         private @Nullable Session asker;
 
@@ -106,7 +108,10 @@ public final class AuditedCalls {
             super(rpc);
         }
 
-        /** A report is queued before its call is: the call may end the session. */
+        /**
+         * Decodes the request. A report that it carries is queued before the call itself, because
+         * the call may end the session.
+         */
         @Override
         public <M extends MessageLite> M decode(Parser<M> parser) {
             M decoded = super.decode(parser);
@@ -158,7 +163,10 @@ public final class AuditedCalls {
             super.reply(body, payload);
         }
 
-        /** The caller repeats a call that found the server busy. */
+        /**
+         * Records refusals and failures, but not a busy server, because the caller retries such a
+         * call.
+         */
         @Override
         public void fail(RpcStatus status, String message) {
             if (status == RpcStatus.REFUSED || status == RpcStatus.FAILED) {
@@ -168,7 +176,8 @@ public final class AuditedCalls {
         }
 
         /**
-         * A caller cannot make the server write for each of its failures: these wait in the queue.
+         * Records the call. Failures are queued rather than written at once, so that a caller
+         * cannot force a write for each of them.
          */
         private void note(@Nullable Message reply, String failure) {
             Message asked = request;

@@ -13,8 +13,8 @@ import org.keelfs.base.Errno;
 import org.keelfs.rpc.Rpc;
 
 /**
- * Describes any call in words, from the fields of its messages. Secrets are never shown: they are
- * fields of bytes, or have a telling name. Stateless.
+ * Formats any call as text for the audit log, from the fields of its protobuf messages. Secrets are
+ * never shown, because bytes fields and fields whose name suggests a secret are omitted. Stateless.
  */
 final class CallTexts {
     private static final Pattern SECRET =

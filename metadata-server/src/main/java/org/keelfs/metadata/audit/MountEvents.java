@@ -22,8 +22,8 @@ import org.keelfs.wire.proto.PackProto.CommitPackRequest;
 import org.keelfs.wire.proto.PackProto.OpenPackRequest;
 
 /**
- * Turns the layouts, the packs and the reports of mounts into events. Confined to the service's
- * executor.
+ * Derives audit events for file access from the layouts and erasure-coded chunks (packs) that
+ * mounts request, and from the accesses that they report. Confined to the service's executor.
  */
 final class MountEvents {
     /** A file's layouts count as one read or write for this long. */
@@ -47,7 +47,8 @@ final class MountEvents {
     }
 
     /**
-     * The first layout of a file gives the session its bytes.
+     * Records a read or write for the layouts in a reply, because the first layout of a file gives
+     * the session access to its data.
      *
      * @param asker the session when the call began
      */
@@ -68,20 +69,25 @@ final class MountEvents {
         }
     }
 
-    /** A layout has gone with the answer to a lookup. */
+    /** Records a read for a layout that was included in the reply to a lookup. */
     void onLookupLayout(RpcPeer peer, @Nullable Session asker, long session, Layout layout) {
         onUse(peer, asker, new FileUse(session, layout.getInode(), "read"));
     }
 
-    /** The layout of a packed chunk has no capability. This call gives the bytes. */
+    /**
+     * Records a read when a pack is opened. The layout of a packed chunk carries no capability, so
+     * it is this call that grants access to the data.
+     */
     void onPackOpened(RpcPeer peer, @Nullable Session asker, OpenPackRequest request) {
         onUse(peer, asker, new FileUse(request.getSession(), request.getInode(), "read"));
     }
 
     /**
-     * A packer decides contents. Each "pack" follows one "read" of its file, and takes it out of
-     * the count for alerts. A pack without a read is a "write", as that of {@code put}. So is each
-     * pack below the role root: a thief could hide his reads by it.
+     * Records a committed pack, because the client that packs a chunk determines its contents. Each
+     * "pack" event follows one "read" of its file, and excludes that read from the count for
+     * alerts. A pack without a preceding read, such as one made by {@code put}, is recorded as a
+     * "write". So is every pack of a session below the role root, because an attacker could
+     * otherwise use packing to hide reads.
      */
     void onPacked(RpcPeer peer, @Nullable Session asker, CommitPackRequest request) {
         Long readMs =
@@ -121,7 +127,10 @@ final class MountEvents {
         }
     }
 
-    /** The mount names only inodes and kinds. The paths and the words are the server's. */
+    /**
+     * Records the accesses that a mount reports. The mount supplies only inodes and kinds of
+     * access; the server produces the paths and the text.
+     */
     void onReport(RpcPeer peer, long sessionId, List<AccessBatch> batches) {
         Session session = session(peer, sessionId);
         if (session == null) {

@@ -23,23 +23,29 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Brings nodes up to date that may have missed writes: compares all of their replicas, or those
- * that mounts have named, with the others, and repairs those that differ. A replica that does not
- * answer or stays behind is tried again. An interrupt ends it. Confined to its thread.
+ * Brings nodes that may have missed writes up to date. It compares all of their replicas, or only
+ * those that mounts have reported, with the other replicas, and repairs those that differ. A
+ * replica that does not respond or remains stale is retried later. An interrupt cancels the run.
+ * Confined to its thread.
  */
 final class AntiEntropy implements Runnable, TableCheck.Steps {
     private static final Logger LOG = LoggerFactory.getLogger(AntiEntropy.class);
 
-    /** Opens nothing without a majority: only an administrator may give up the last writes. */
+    /**
+     * Never opens a chunk without a majority, because only an administrator may decide to give up
+     * the latest writes.
+     */
     private static final ReplicaRepair REPAIR = new ReplicaRepair(true, false);
 
     /** Pause after a failure. The same comparison is due again then. */
     private static final long RETRY_S = 30;
 
-    /** A comparison of nodes runs for this long between two more urgent ones. */
+    /**
+     * A full comparison of nodes runs for this long before it yields to more urgent comparisons.
+     */
     private static final long TURN_NS = 2_000_000_000L;
 
-    /** Comparisons of nodes that may wait for each other. */
+    /** Maximum nesting depth of comparisons that preempt each other. */
     private static final int DEPTH_MAX = 3;
 
     /** The daily comparison takes a tenth of the time. */
@@ -55,7 +61,8 @@ final class AntiEntropy implements Runnable, TableCheck.Steps {
     private long turnNs;
 
     /**
-     * Until then no other node goes first. One that is due again and again gets half of the time.
+     * Until this time no other node may preempt this comparison, so that a node which is due
+     * repeatedly gets only half of the time.
      */
     private long ownUntilNs;
 
@@ -139,8 +146,8 @@ final class AntiEntropy implements Runnable, TableCheck.Steps {
     }
 
     /**
-     * A comparison of many nodes takes hours. Missed writes and returned nodes must not wait for
-     * it.
+     * Runs urgent comparisons in between. A comparison of many nodes takes hours, and missed writes
+     * and nodes that have come back must not wait for it.
      */
     private void serveUrgent(Set<NodeId> batch, long beganNs) throws InterruptedException {
         long nowNs = parts.clock().nanoTime();
@@ -164,7 +171,10 @@ final class AntiEntropy implements Runnable, TableCheck.Steps {
         turnNs = parts.clock().nanoTime();
     }
 
-    /** One task takes both results, so no status sees the comparison without what it has left. */
+    /**
+     * Reports the completion and the unrepaired chunks in a single task, so that the status never
+     * shows one without the other.
+     */
     private void report(Consumer<NodeTable> compared, String what) {
         Map<NodeId, Set<ChunkId>> again = Map.copyOf(unrepaired);
         CheckWaits.await(
@@ -204,7 +214,10 @@ final class AntiEntropy implements Runnable, TableCheck.Steps {
         found.stream().filter(verdict -> !tried.contains(verdict)).forEach(this::tryAgain);
     }
 
-    /** One chunk above the limit stands for all. */
+    /**
+     * Remembers a chunk for another comparison. The set may exceed the limit by one, which means
+     * that all chunks of the node must be compared.
+     */
     private void tryAgain(Verdict verdict) {
         for (NodeId node : verdict.toCompareAgain()) {
             Set<ChunkId> ids = unrepaired.computeIfAbsent(node, _ -> new HashSet<>());

@@ -28,13 +28,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One check from its begin to its end: first the tables ({@link TableCheck}), then the replicas
- * ({@link ReplicaCheck}) and the fragments ({@link FragmentCheck}). Confined to the check's thread.
+ * One complete run of fsck: first the tables ({@link TableCheck}), then the replicas ({@link
+ * ReplicaCheck}) and the fragments of erasure-coded chunks, or packs ({@link FragmentCheck}).
+ * Confined to the check's thread.
  */
 final class CheckRun implements Runnable {
     private static final Logger LOG = LoggerFactory.getLogger(CheckRun.class);
 
-    /** A repair may uncover another mistake, and a program may change a name just before it. */
+    /**
+     * Maximum rounds of table repairs. A repair may uncover another inconsistency, and an
+     * application may change a directory entry just before it is repaired.
+     */
     private static final int TABLE_ROUNDS_MAX = 4;
 
     private static final String UNKNOWN_NODES =
@@ -134,8 +138,8 @@ final class CheckRun implements Runnable {
     }
 
     /**
-     * Returns whether there was something to do. A mount that gives its lease back for a repair may
-     * write the row before: then the repair is due once more.
+     * Applies the repairs, and returns whether any was attempted. A mount that returns its lease
+     * for a repair may write the row first, in which case the repair has to be repeated.
      */
     private boolean repairRows(List<Finding> found) {
         List<Finding> repaired = new ArrayList<>();
@@ -236,7 +240,8 @@ final class CheckRun implements Runnable {
     }
 
     /**
-     * The status must not say "healthy" about what this check has left. Runs on the executor.
+     * Records the chunks that this check left unrepaired, so that the status does not report them
+     * as healthy. Runs on the executor.
      *
      * @param complete whether all other chunks are good
      */
@@ -246,7 +251,7 @@ final class CheckRun implements Runnable {
             verdict.toCompareAgain()
                     .forEach(node -> parts.nodes().onUnrepaired(node, verdict.row().id(), nowNs));
         }
-        // In this order the chunks that are left stay listed, and keep the time of their repair.
+        // With this order, the unrepaired chunks stay listed and keep the time of their repair.
         if (complete) {
             parts.nodes().onAllChunksCompared(beganNs);
         }
@@ -296,7 +301,10 @@ final class CheckRun implements Runnable {
         report.addLeft(left.others());
     }
 
-    /** Reads and scrubs find damaged sectors, and healing finds out that no copy is good. */
+    /**
+     * Reports the sectors that have no intact copy. Reads and scrubs detect the damage, and healing
+     * establishes that no replica is good.
+     */
     private void tellLostBytes() throws InterruptedException {
         var lost =
                 CheckWaits.await(
@@ -322,15 +330,19 @@ final class CheckRun implements Runnable {
         tell(left, false);
     }
 
-    /** During a restore, a chunk may still be found. */
+    /**
+     * Whether lost data may be replaced by holes. This is not allowed during a restore, because a
+     * chunk may still be found.
+     */
     private boolean mayPunch() {
         return punchesHoles && !parts.log().readCommitted(Restores::isPending);
     }
 
     /**
-     * Reports findings that no repair has helped.
+     * Reports findings that no repair has fixed.
      *
-     * @param lost become holes on request. No node has them, and no program can write them
+     * @param lost chunks that become holes if that was requested; no node has them, and no
+     *     application can write them
      */
     private void tellOrPunch(List<Finding> findings, Set<ChunkId> lost) {
         List<List<String>> paths = pathsOf(findings);
@@ -353,8 +365,8 @@ final class CheckRun implements Runnable {
         if (row == null) {
             return null;
         }
-        // The first file of a cloned chunk may be gone. The ranges then count from the chunk's
-        // begin.
+        // The original file of a cloned chunk may be gone. The ranges are then relative to the
+        // start of the chunk.
         InodeRow file = Chunks.fileOf(tables, row);
         long begin = file == null ? 0 : row.index() * Chunks.chunkBytes(tables, file);
         var ranges = new StringJoiner(", ", "bytes ", file == null ? " of " + row.id() : "");

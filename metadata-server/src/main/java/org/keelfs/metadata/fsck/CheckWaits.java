@@ -8,7 +8,10 @@ import java.util.concurrent.ExecutionException;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Poll;
 
-/** Waits of a check or a catch-up. */
+/**
+ * Interruptible waits for the threads of fsck and of catch-up. An interrupt becomes a {@code
+ * CancellationException}.
+ */
 final class CheckWaits {
     private CheckWaits() {}
 

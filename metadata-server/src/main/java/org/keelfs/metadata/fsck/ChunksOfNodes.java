@@ -15,10 +15,10 @@ import org.keelfs.schema.NodeSetWalk;
 import org.keelfs.schema.Tables;
 
 /**
- * The chunks that have a replica on some nodes, a page at a time. A chunk that moves meanwhile may
- * escape the walk, and has a newer replica set then. So a second walk reads the chunks with newer
- * sets. Only a chunk that moves in both walks may wait for the next comparison. Confined to one
- * thread.
+ * Iterates, one page at a time, over the chunks that have a replica on given nodes. A chunk that
+ * moves during the scan may be missed, but then has a newer replica set, so a second scan reads the
+ * chunks with newer sets. Only a chunk that moves during both scans may have to wait for the next
+ * comparison. Confined to one thread.
  */
 final class ChunksOfNodes {
     private final MetadataLog log;
@@ -31,9 +31,9 @@ final class ChunksOfNodes {
     private int walksLeft = 2;
 
     /**
-     * @param done nodes whose chunks were compared since that epoch. The first walk leaves them out
+     * @param done nodes whose chunks were compared since that epoch; the first scan skips them
      * @param settledEpoch no move that is in flight commits in this epoch or an earlier one
-     * @param lastEpoch the last epoch that the server has drawn
+     * @param lastEpoch the last epoch that the server has allocated
      */
     ChunksOfNodes(
             MetadataLog log,
@@ -48,7 +48,7 @@ final class ChunksOfNodes {
         this.lastEpoch = lastEpoch;
     }
 
-    /** The next rows. Empty behind the last one. */
+    /** Returns the next rows, or an empty list after the last one. */
     List<ChunkRow> next() {
         List<ChunkRow> rows = List.of();
         while (rows.isEmpty() && (!walk.isOver() || walksLeft > 0)) {

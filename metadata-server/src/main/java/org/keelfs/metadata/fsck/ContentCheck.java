@@ -30,7 +30,9 @@ record ContentCheck(Fsck.Parts parts, FragmentQuery query, ReplicaRepair repair,
     private static final LaggingMembers NO_CATCH_UP =
             new LaggingMembers(List.of(), List.of(), false, true);
 
-    /** The members of a chunk that have told a hash, by their digest and that hash. */
+    /**
+     * The members of a chunk that reported a content hash, grouped by their digest and that hash.
+     */
     record Versions(Map<Digest, Map<ByteString, List<NodeId>>> nodes) {
         static Versions of(ChunkRow row, Map<FragmentQuery.Held, ChunkFacts> facts) {
             var nodes = new HashMap<Digest, Map<ByteString, List<NodeId>>>();
@@ -59,7 +61,7 @@ record ContentCheck(Fsck.Parts parts, FragmentQuery query, ReplicaRepair repair,
                     .toList();
         }
 
-        /** Whether all members have told a hash, for the same timestamps. */
+        /** Whether all members reported a hash, and for the same timestamps. */
         boolean areComplete(ChunkRow row) {
             return nodes.size() == 1
                     && groups().stream().mapToInt(List::size).sum() == row.replicas().size();
@@ -72,7 +74,10 @@ record ContentCheck(Fsck.Parts parts, FragmentQuery query, ReplicaRepair repair,
                 row, query.inspect(SectorCheck.replicas(row), FragmentQuery.Depth.SECTORS));
     }
 
-    /** Gives a finding to one of the two consumers. */
+    /**
+     * Repairs a difference if that was requested, and passes the finding to {@code repaired} or
+     * {@code left} according to the result.
+     */
     void onDifference(
             ChunkRow row, Versions found, Consumer<Finding> repaired, Consumer<Finding> left)
             throws InterruptedException {
@@ -97,8 +102,8 @@ record ContentCheck(Fsck.Parts parts, FragmentQuery query, ReplicaRepair repair,
     }
 
     /**
-     * The first seal ends all writes, and records the digest. The second one is refused if the
-     * chunk has had a writer since.
+     * Makes the replicas equal with two seals. The first stops all writes and records the digest.
+     * The second is rejected if the chunk has had a writer since.
      */
     private List<NodeId> makeEqual(ChunkRow row, Versions found) throws InterruptedException {
         var _ = sources(row, found);

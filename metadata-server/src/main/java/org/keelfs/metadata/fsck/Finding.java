@@ -9,13 +9,14 @@ import org.keelfs.namespace.RowRepair;
 import org.keelfs.schema.QuotaAccount;
 
 /**
- * A mistake that a check has found.
+ * An inconsistency that fsck has found.
  *
  * @param inode the file or directory, or null
- * @param chunk the chunk or the pack, or null
- * @param detail what is wrong, as half a sentence
- * @param repair the change of the tables that repairs it; null when no such change does
- * @param onlyVersionsDiffer all replicas are intact, but some have other versions of sectors
+ * @param chunk the chunk or erasure-coded chunk (pack), or null
+ * @param detail what is wrong, as a sentence fragment
+ * @param repair the change to the tables that repairs it, or null if there is none
+ * @param onlyVersionsDiffer whether all replicas are intact, but some have other versions of
+ *     sectors
  */
 record Finding(
         Kind kind,
@@ -24,7 +25,7 @@ record Finding(
         String detail,
         @Nullable RowRepair repair,
         boolean onlyVersionsDiffer) {
-    /** A mistake that is more than a difference between intact replicas. */
+    /** Creates a finding that is more serious than a difference between intact replicas. */
     Finding(
             Kind kind,
             @Nullable InodeId inode,
@@ -34,7 +35,10 @@ record Finding(
         this(kind, inode, chunk, detail, repair, false);
     }
 
-    /** A wrong number of references. Without any reference there is no repair. */
+    /**
+     * Creates a finding for a wrong reference count. There is no repair for a chunk without any
+     * reference.
+     */
     static Finding ofReferences(
             @Nullable InodeId inode, ChunkId chunk, String detail, @Nullable RowRepair repair) {
         return new Finding(
@@ -61,30 +65,30 @@ record Finding(
                 new RowRepair.Sum(account, wrong.counted().minus(wrong.stored())));
     }
 
-    /** The same finding with the result of a repair. */
+    /** Returns a copy of this finding with the result of a repair appended. */
     Finding withNote(String note) {
         return new Finding(kind, inode, chunk, detail + "; " + note, repair, onlyVersionsDiffer);
     }
 
-    /** Whether programs cannot read some bytes. */
+    /** Whether applications cannot read some of the data. */
     boolean isLoss() {
         return kind == Kind.LOST || kind == Kind.LOST_BYTES || kind == Kind.UNUSABLE;
     }
 
-    /** The kind of mistake. */
+    /** The kind of inconsistency. */
     enum Kind {
-        /** A name of an inode that does not exist, or is of another type. */
+        /** A directory entry whose inode does not exist, or is of another type. */
         DANGLING_NAME,
-        /** An inode without a name. */
+        /** An inode without a directory entry. */
         UNREACHABLE,
         LINK_COUNT,
-        /** A directory that says it is in another directory. */
+        /** A directory whose parent pointer refers to the wrong directory. */
         PARENT,
         /** The size of a directory or symlink, or chunks beyond the end of a file. */
         SIZE,
         /** A position of a file with a chunk that does not exist. */
         MISSING_CHUNK,
-        /** A chunk that no file has. */
+        /** A chunk that no file refers to. */
         UNUSED_CHUNK,
         /** A chunk with a wrong number of references. */
         REFERENCES,
@@ -96,20 +100,20 @@ record Finding(
         /** A wrong sum of bytes or files, which quotas and {@code keelfs du} use. */
         USAGE,
 
-        /** The database is an older copy. */
+        /** The database was restored from an older copy. */
         RESTORED,
         /** A chunk without any replica, or a pack with fewer than k fragments. */
         LOST,
         /** Sectors that no replica can read. */
         LOST_BYTES,
         /**
-         * A chunk without a majority of its replicas, or a pack of which fewer than k fragments
-         * answer.
+         * A chunk without a majority of its replicas, or a pack with fewer than k reachable
+         * fragments.
          */
         UNUSABLE,
-        /** A pack with fragments that are silent, damaged or missing. */
+        /** A pack with fragments that are unreachable, damaged or missing. */
         DEGRADED,
-        /** A chunk with replicas that are silent, damaged or behind. */
+        /** A chunk with replicas that are unreachable, damaged or stale. */
         UNDER_REPLICATED,
         /** A chunk whose replicas have different versions of some sectors. */
         DIVERGING;

@@ -23,14 +23,15 @@ import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeRow;
 
 /**
- * Finds the paths of inodes, as VOLUME:/DIRECTORY/NAME. A file does not know its directories, so
- * all names are read once. A loss gets all names of its files, and their snapshots.
+ * Resolves the inodes of findings to paths of the form VOLUME:/DIRECTORY/NAME. A file does not
+ * record its directories, so all directory entries are scanned once. For lost data, every hard link
+ * of the affected files is listed, together with their snapshots.
  */
 final class FindingPaths {
-    /** Directories above a file that a path shows at most. A loop of directories ends there. */
+    /** Maximum number of ancestors shown in a path. This also terminates a cycle of directories. */
     private static final int DEPTH_MAX = 256;
 
-    /** Of more snapshots with one chunk, only the first and the last are named. */
+    /** If more snapshots than this contain a chunk, only the first and the last are named. */
     private static final int SNAPSHOTS_MAX = 8;
 
     private final Tables tables;
@@ -46,7 +47,7 @@ final class FindingPaths {
      */
     private record Reference(int volume, ChunkPosition at, ChunkId chunk) {}
 
-    /** One name of an inode. */
+    /** One directory entry of an inode. */
     private record InodeName(InodeId directory, String name) {}
 
     /** Searches the paths of these findings. */
@@ -193,7 +194,10 @@ final class FindingPaths {
         return "..." + path;
     }
 
-    /** Directories know where they are. Null for other inodes, and without a name there. */
+    /**
+     * Finds a directory's entry through its parent pointer. Returns null for other inodes, or if
+     * the parent has no such entry.
+     */
     private @Nullable InodeName nameOf(InodeId inode, @Nullable InodeRow row) {
         if (row == null || !row.isDirectory()) {
             return null;

@@ -16,11 +16,12 @@ import org.keelfs.namespace.Restores;
 import org.keelfs.schema.PackRow;
 
 /**
- * Compares the fragments at the nodes with the rows of their packs, and has bad ones rebuilt. A
- * fragment never changes, so one look is enough. Confined to the check's thread.
+ * Compares the fragments on the nodes with the rows of their erasure-coded chunks (packs), and has
+ * bad ones rebuilt. A fragment never changes, so a single check is enough. Confined to the check's
+ * thread.
  */
 final class FragmentCheck {
-    /** Attempts for a pack that the healer rebuilds already: a minute. */
+    /** Attempts for a pack that the healer is already rebuilding. They last a minute in total. */
     private static final int ATTEMPTS = 120;
 
     private static final long PAUSE_MS = 500;
@@ -65,7 +66,10 @@ final class FragmentCheck {
         return found;
     }
 
-    /** Looks again at a pack whose fragments have moved meanwhile. A deleted pack is no finding. */
+    /**
+     * Checks packs and returns the bad ones. A pack whose fragments moved during the check is
+     * checked again, and a deleted pack is not reported.
+     */
     private List<PackVerdict> look(List<PackRow> packs) throws InterruptedException {
         var facts = query.inspect(PackVerdict.fragmentsOf(packs), depth);
         List<PackVerdict> bad = new ArrayList<>();
@@ -92,7 +96,10 @@ final class FragmentCheck {
         return parts.log().readCommitted(tables -> tables.packs().pack(id));
     }
 
-    /** A restored row may name an old place of a fragment. */
+    /**
+     * Reports bad fragments to the healer, except during a restore, because a restored row may
+     * refer to a fragment's old location.
+     */
     private void markBad(PackVerdict verdict) {
         if (!parts.log().readCommitted(Restores::isPending)) {
             parts.executor()

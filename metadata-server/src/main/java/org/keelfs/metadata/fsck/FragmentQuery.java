@@ -26,8 +26,8 @@ import org.keelfs.wire.proto.InspectProto.ListChunksReply;
 import org.keelfs.wire.proto.InspectProto.ListChunksRequest;
 
 /**
- * Asks nodes for fragments and tombstones. A node that fails to answer is not asked again. Confined
- * to the check's thread.
+ * Queries storage nodes about their fragments and tombstones. A node that fails to respond is not
+ * queried again. Confined to the check's thread.
  */
 final class FragmentQuery {
     /** Ids of one call, as inspect.proto allows. */
@@ -63,7 +63,8 @@ final class FragmentQuery {
     }
 
     /**
-     * @param silent the nodes that are not asked; gets those that fail to answer
+     * @param silent the unreachable nodes, which are not queried; nodes that fail to respond are
+     *     added to it
      */
     FragmentQuery(Fsck.Parts parts, TableCheck.Steps steps, Set<NodeId> silent) {
         this.parts = parts;
@@ -84,7 +85,10 @@ final class FragmentQuery {
                         parts.executor()));
     }
 
-    /** The answers. A silent node gives none. A removed node has nothing. */
+    /**
+     * Returns what the nodes report. There is no entry for an unreachable node, and a removed node
+     * is reported as having nothing.
+     */
     Map<Held, ChunkFacts> inspect(List<Held> asked, Depth depth) throws InterruptedException {
         Map<Held, ChunkFacts> facts = new HashMap<>();
         Map<NodeId, List<Held>> left = new TreeMap<>();
@@ -130,7 +134,7 @@ final class FragmentQuery {
                 .build();
     }
 
-    /** The next ids that a node has. Empty at the end, and for a silent node. */
+    /** Lists the next ids that a node has. Empty at the end, and for an unreachable node. */
     List<Held> list(NodeId node, long after) throws InterruptedException {
         var request = ListChunksRequest.newBuilder().setAfter(after).build();
         ListChunksReply reply = call(Rpcs.LIST_CHUNKS, Map.of(node, request)).get(node);
@@ -143,7 +147,10 @@ final class FragmentQuery {
                         .toList();
     }
 
-    /** Calls the nodes in parallel. Each node without a reply is silent afterwards. */
+    /**
+     * Calls the nodes in parallel. A node that does not reply is treated as unreachable from then
+     * on.
+     */
     private <Q extends Message, R extends Message> Map<NodeId, R> call(
             Rpc<Q, R> method, Map<NodeId, Q> requests) throws InterruptedException {
         Map<NodeId, R> replies = new TreeMap<>();

@@ -9,10 +9,10 @@ import org.keelfs.schema.Fragment;
 import org.keelfs.schema.PackRow;
 import org.keelfs.wire.proto.InspectProto.ChunkFacts;
 
-/** A fragment as its node has it. */
+/** The state of a fragment on its node. */
 enum FragmentState {
     GOOD("is good"),
-    /** The node may have the fragment. */
+    /** The node did not respond, but may have the fragment. */
     SILENT("has no answer"),
     /** The other sectors still serve reads. */
     DAMAGED("has damaged sectors"),
@@ -27,7 +27,7 @@ enum FragmentState {
     }
 
     /**
-     * @param facts the answer of the node, or null
+     * @param facts the node's reply, or null
      */
     static FragmentState of(PackRow pack, Fragment fragment, @Nullable ChunkFacts facts) {
         if (facts == null) {
@@ -50,12 +50,12 @@ enum FragmentState {
                 : WRONG;
     }
 
-    /** Whether the node has no use for a read or a rebuild, now or later. */
+    /** Whether the node's fragment is useless for reads and rebuilds, now and later. */
     boolean isLost() {
         return this == MISSING || this == WRONG;
     }
 
-    /** Whether the node has answered that the fragment is bad. */
+    /** Whether the node has reported that the fragment is bad. */
     boolean needsRebuild() {
         return this == DAMAGED || isLost();
     }

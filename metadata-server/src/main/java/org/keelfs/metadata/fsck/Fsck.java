@@ -30,14 +30,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs checks for administrators, and brings nodes up to date that come back. There is one check at
- * a time. A check and a catch-up each have a thread, so neither delays the other or the service.
- * Confined to the service's executor.
+ * The service that runs fsck for administrators, and automatically catches up nodes that come back
+ * after missing writes. After a restore it also starts the search for replicas. Only one check runs
+ * at a time. Checks and catch-up each have their own thread, so neither delays the other or the
+ * service. Confined to the service's executor.
  */
 public final class Fsck {
     private static final Logger LOG = LoggerFactory.getLogger(Fsck.class);
 
-    /** Time between two searches for missing chunks while the same nodes live. */
+    /** Interval between searches for missing chunks while the set of live nodes is unchanged. */
     private static final long SEARCH_PAUSE_NS = 60_000_000_000L;
 
     private final ExecutorService checkThread;
@@ -98,7 +99,7 @@ public final class Fsck {
             return;
         }
         if (parts.healer().bytesPerSecond() == 0) {
-            catchUp.cancel(true); // An administrator who pauses healing wants no copies.
+            catchUp.cancel(true); // Paused healing also stops catch-up.
             return;
         }
         if (!catchUp.isDone()) {
@@ -112,7 +113,10 @@ public final class Fsck {
         }
     }
 
-    /** The search runs without an order, because old files cannot be read before it. */
+    /**
+     * Starts the search for replicas after a restore. It runs without being requested, because old
+     * files cannot be read until it has run.
+     */
     private void maybeSearch() {
         long nowNs = parts.clock().nanoTime();
         long restore = parts.log().read(tables -> tables.counter(Counter.RESTORE));
@@ -152,18 +156,18 @@ public final class Fsck {
             replicas.run();
             replicas.judge();
         } catch (CancellationException | InterruptedException _) {
-            // A check has begun, which goes on with the search, or the server stops.
+            // Either a check has started and continues the search, or the server is shutting down.
         } catch (RuntimeException e) {
             LOG.warn("The search for replicas has failed. The next try is in a minute", e);
         }
     }
 
-    /** Adds the calls that this service answers. */
+    /** Registers the calls that this service handles. */
     public void addTo(RpcRoutes routes) {
         routes.add(Rpcs.FSCK, this::call);
     }
 
-    /** Begins a check, or tells how far it is. */
+    /** Starts a check, or reports its progress. */
     private void call(RpcRequest rpc, FsckRequest request) {
         Report report = last;
         if (request.getRun() == 0) {

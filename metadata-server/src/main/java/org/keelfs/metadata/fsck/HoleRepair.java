@@ -52,7 +52,10 @@ record HoleRepair(Fsck.Parts parts, TableCheck.Steps steps) {
                                         .collect(Collectors.toSet()));
     }
 
-    /** Replaces sectors without a good copy. Returns why some are left, or nothing. */
+    /**
+     * Replaces sectors that have no intact copy with holes. Returns the reason why some remain, or
+     * an empty string.
+     */
     String punch(LostRanges.LostPart part) throws InterruptedException {
         String why = "another replica has no damage there";
         int failures = 0;

@@ -5,11 +5,12 @@ import java.util.List;
 import java.util.function.Predicate;
 
 /**
- * The findings of a check that are listed, and the number of the others. Only listed findings are
- * repaired. So those that can be repaired are preferred, and each run of the check makes progress.
+ * A bounded list of a check's findings, with a count of those that did not fit. Only listed
+ * findings are repaired, so repairable ones are preferred, which ensures that each run makes
+ * progress.
  */
 final class ListedFindings<T> {
-    /** Findings that are listed: some megabytes. */
+    /** Maximum number of listed findings, which take a few megabytes. */
     static final int LISTED_MAX = 10_000;
 
     private final Predicate<T> repairable;

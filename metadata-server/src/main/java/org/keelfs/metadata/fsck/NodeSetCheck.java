@@ -17,7 +17,7 @@ final class NodeSetCheck {
     private final Consumer<Finding> out;
     private final Map<NodeSet, Long> rows = new LinkedHashMap<>();
 
-    /** Entries that rows have led to, minus the entries of the index. */
+    /** Number of index entries found through rows, minus the number of entries in the index. */
     private long balance;
 
     NodeSetCheck(Tables tables, TableCheck.Steps steps, Consumer<Finding> out) {

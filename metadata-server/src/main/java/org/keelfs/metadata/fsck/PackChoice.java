@@ -6,7 +6,10 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.register.PackName;
 import org.keelfs.schema.ChunkRow;
 
-/** Decides whether a chunk of a restored row was packed since the copy. Pure. */
+/**
+ * Decides, after a restore, whether a chunk was converted to an erasure-coded chunk (pack) since
+ * the backup was taken. Pure.
+ */
 final class PackChoice {
     private PackChoice() {}
 
@@ -14,11 +17,11 @@ final class PackChoice {
     record PackTombstone(PackName name, long promised) {}
 
     /**
-     * Returns the pack that has the chunk now, or null if the replicas decide.
+     * Returns the pack that now holds the chunk, or null if the replicas are authoritative.
      *
      * @param replicas of all nodes
-     * @param lacksBase whether the row lies over a pack that is lost. Its replicas are of no use
-     *     then
+     * @param lacksBase whether the row overlays a pack that is lost, which makes its replicas
+     *     useless
      */
     static @Nullable PackName choose(
             ChunkRow row,
@@ -50,7 +53,8 @@ final class PackChoice {
         if (!confirmed.isEmpty()) {
             return later < majority ? name : null;
         }
-        // One node alone must not give a chunk other contents while something else is left.
+        // A single node must not be able to change a chunk's contents while another source
+        // remains.
         boolean hasOther =
                 holders.size() >= majority
                         || replicas.stream().anyMatch(r -> !r.answers() && !r.isLost());

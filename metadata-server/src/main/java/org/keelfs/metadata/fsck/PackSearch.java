@@ -29,8 +29,9 @@ import org.keelfs.wire.PackCodec;
 import org.keelfs.wire.proto.InspectProto.ChunkFacts;
 
 /**
- * The part of {@link ReplicaSearch} for packs. It finds the fragments that have moved since the
- * copy, and the packs of the chunks that were packed since. Confined to the check's thread.
+ * The part of {@link ReplicaSearch} for erasure-coded chunks (packs). After a restore, it finds the
+ * fragments that have moved since the backup, and the packs of chunks that were packed since.
+ * Confined to the check's thread.
  */
 final class PackSearch {
     private final MetadataLog log;
@@ -39,7 +40,10 @@ final class PackSearch {
     /** Packs of which fewer than k fragments were found. */
     private final Set<Long> lost = new HashSet<>();
 
-    /** Listed at the first need: a cluster without packs has none. */
+    /**
+     * Fragments that no row refers to. They are listed on first use, because a cluster without
+     * packs has none.
+     */
     private @Nullable StrayFragments strays;
 
     private boolean repacked;
@@ -57,8 +61,8 @@ final class PackSearch {
     }
 
     /**
-     * Corrects the places in the rows of all packs. Returns false when the search has to begin
-     * anew.
+     * Corrects the fragment locations in the rows of all packs. Returns false if the search has to
+     * start over.
      */
     boolean searchFragments(long restore) throws InterruptedException {
         for (List<PackRow> packs : Pages.of(0L, this::packsAfter, PackRow::id)) {
@@ -183,8 +187,8 @@ final class PackSearch {
     }
 
     /**
-     * A fragment that is not found gets its first id, and a node that lacks it. Healing then
-     * rebuilds the fragment.
+     * Reconstructs a pack's row from the labels of its fragments. A fragment that is not found is
+     * given its original id and a node that lacks it, so that healing rebuilds it.
      */
     private @Nullable PackRow fromLabels(PackName name) throws InterruptedException {
         PackRow label = strays().rowOf(name);
@@ -222,8 +226,8 @@ final class PackSearch {
     }
 
     /**
-     * Whether the missing chunks are to be searched once more. A chunk that gets its pack leaves
-     * its unfinished copies missing. It may also free a pack that another tombstone names.
+     * Whether the missing chunks must be searched again. A chunk that is assigned its pack leaves
+     * its unfinished copies missing. It may also free a pack that another tombstone refers to.
      */
     boolean beginAgain() {
         boolean again = repacked;
@@ -232,7 +236,7 @@ final class PackSearch {
         return again;
     }
 
-    /** Whether a node has a fragment that no row knows. */
+    /** Whether a node has a fragment that no row refers to. */
     boolean hasStrays() throws InterruptedException {
         return !strays().isEmpty();
     }

@@ -15,7 +15,10 @@ import org.keelfs.schema.PackTables;
 import org.keelfs.schema.PackTotals;
 import org.keelfs.schema.PackedChunkRow;
 
-/** The part of {@link TableCheck} for packs and packed chunks. */
+/**
+ * The part of {@link TableCheck} for erasure-coded chunks (packs) and the packed chunks that refer
+ * to them.
+ */
 final class PackTableCheck {
     private final PackTables tables;
     private final TableCheck.Steps steps;
@@ -28,7 +31,7 @@ final class PackTableCheck {
         this.out = out;
     }
 
-    /** Counts a chunk that is packed, or lies over a pack. */
+    /** Counts a chunk that is packed or overlays a pack. */
     void onReference(InodeId inode, ChunkId chunk, long pack) {
         references.add(pack);
         if (tables.pack(pack) == null) {

@@ -12,13 +12,13 @@ import org.keelfs.schema.PackRow;
 import org.keelfs.wire.proto.InspectProto.ChunkFacts;
 
 /**
- * The state of all fragments of a pack.
+ * The state of all fragments of an erasure-coded chunk (pack).
  *
  * @param states in the order of the fragments
  */
 record PackVerdict(PackRow pack, List<FragmentState> states) {
     /**
-     * @param facts the answers of the nodes
+     * @param facts the replies of the nodes
      */
     static PackVerdict of(PackRow pack, Map<FragmentQuery.Held, ChunkFacts> facts) {
         return new PackVerdict(
@@ -31,7 +31,7 @@ record PackVerdict(PackRow pack, List<FragmentState> states) {
                         .toList());
     }
 
-    /** The fragments of these packs, as questions for their nodes. */
+    /** The fragments of these packs, in the form needed to query their nodes. */
     static List<FragmentQuery.Held> fragmentsOf(List<PackRow> packs) {
         return packs.stream()
                 .flatMap(pack -> pack.fragments().stream())
@@ -43,7 +43,10 @@ record PackVerdict(PackRow pack, List<FragmentState> states) {
         return states.stream().allMatch(FragmentState.GOOD::equals);
     }
 
-    /** A silent node may have its fragment. Damaged fragments may still give each stripe. */
+    /**
+     * Classifies the pack. Unreachable and damaged fragments are not considered lost, because an
+     * unreachable node may have its fragment, and damaged fragments may still yield every stripe.
+     */
     Kind kind() {
         int spare = pack.form().code().parity();
         if (states.stream().filter(FragmentState::isLost).count() > spare) {
@@ -55,7 +58,7 @@ record PackVerdict(PackRow pack, List<FragmentState> states) {
                 : Kind.DEGRADED;
     }
 
-    /** The indexes of the fragments that their nodes have called bad. */
+    /** The indexes of the fragments that their nodes reported as bad. */
     List<Integer> bad() {
         return IntStream.range(0, states.size())
                 .filter(i -> states.get(i).needsRebuild())
@@ -68,7 +71,7 @@ record PackVerdict(PackRow pack, List<FragmentState> states) {
     }
 
     /**
-     * For the report.
+     * Converts this verdict into a finding for the report.
      *
      * @param names of the nodes
      * @param note the result of the repair, or empty

@@ -10,19 +10,19 @@ import org.keelfs.register.Digest;
  * @param digest over the versions of its sectors
  */
 record Replica(NodeId node, State state, long sealed, Digest digest) {
-    /** Whether the replica counts. */
+    /** Whether the replica can vote, and if not, why. */
     enum State {
-        /** The node answers. A chunk that was never written has no seal and no sector anywhere. */
+        /** The node responds. A chunk that was never written has no seal and no sector anywhere. */
         VOTES("has another version"),
-        /** The node answers, but its store may lack writes that it acknowledged (R12). */
+        /** The node responds, but its store may lack writes that it acknowledged (R12). */
         NON_VOTING("is an older copy"),
-        /** The node claims a seal in an epoch that was never drawn for the chunk. */
+        /** The node claims a seal in an epoch that was never allocated for the chunk. */
         UNTRUE("claims a seal that cannot exist"),
-        /** The node answers that it has lost data. */
+        /** The node reports that it has lost data. */
         DAMAGED("is damaged"),
-        /** The node lives, and has not answered this question. */
+        /** The node is alive, but has not replied to this query. */
         UNANSWERED("has not answered"),
-        /** The node sends no heartbeats. The node may come back with all that it had. */
+        /** The node sends no heartbeats. It may come back with all its data. */
         SILENT("is unreachable"),
         /** An administrator has removed the node. */
         REMOVED("was removed");
@@ -49,7 +49,7 @@ record Replica(NodeId node, State state, long sealed, Digest digest) {
         return votes() || state == State.NON_VOTING;
     }
 
-    /** Whether the replica is lost for ever. A silent replica does not count as lost. */
+    /** Whether the replica is permanently lost. An unreachable replica is not considered lost. */
     boolean isLost() {
         return state == State.DAMAGED || state == State.UNTRUE || state == State.REMOVED;
     }

@@ -23,21 +23,24 @@ import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.VolumeRow;
 
 /**
- * Compares what the nodes have of each chunk, without reading its bytes. Programs write meanwhile,
- * so a replica counts as bad only if it looks the same again some seconds later. Confined to one
- * thread.
+ * Compares the seals and digests of each chunk's replicas, without reading the data. Applications
+ * keep writing during the check, so a replica is reported as bad only if it looks the same again
+ * some seconds later. Confined to one thread.
  */
 final class ReplicaCheck {
     /**
-     * Pauses before the next looks at chunks that seem bad. A mount brings a replica that missed a
-     * write up to date within seconds.
+     * Delays before rechecking chunks that seem bad. A mount brings a replica that missed a write
+     * up to date within seconds.
      */
     private static final int[] PAUSES_S = {1, 4};
 
-    /** Queries for one verdict. A chunk that gets a new epoch during each has busy writers. */
+    /**
+     * Maximum queries for one verdict. A chunk that gets a new epoch during each of them has active
+     * writers.
+     */
     private static final int QUERIES_MAX = 4;
 
-    /** Chunks that wait for another look. */
+    /** Maximum number of chunks waiting to be rechecked. */
     private static final int SUSPECTS_MAX = 10_000;
 
     /** Positions of one file that are counted for an empty chunk. */
@@ -84,7 +87,10 @@ final class ReplicaCheck {
                 out);
     }
 
-    /** The same for some chunks. An empty page is the last one. */
+    /**
+     * Checks the chunks supplied by {@code pages}, up to the first empty page, and reports the bad
+     * ones in batches.
+     */
     void run(Supplier<List<ChunkRow>> pages, VerdictSink out) throws InterruptedException {
         List<Verdict> suspects = new ArrayList<>();
         for (List<ChunkRow> rows = pages.get(); !rows.isEmpty(); rows = pages.get()) {
@@ -153,8 +159,9 @@ final class ReplicaCheck {
     }
 
     /**
-     * Returns what is wrong with these chunks now. Nodes may refuse the query for a chunk that gets
-     * a new epoch meanwhile. That chunk is queried again: a repair draws an epoch and may fail.
+     * Returns what is currently wrong with these chunks. Nodes may reject the query for a chunk
+     * that gets a new epoch at the same time. Such a chunk is queried again, because a repair
+     * allocates an epoch and may then fail.
      */
     private List<Verdict> look(List<ChunkRow> rows) {
         List<Verdict> bad = new ArrayList<>();
@@ -165,7 +172,8 @@ final class ReplicaCheck {
             open = new ArrayList<>();
             for (ChunkRow now : rows(List.copyOf(found.keySet()))) {
                 Verdict verdict = Objects.requireNonNull(found.get(now.id()));
-                // Mounts that take turns end each epoch while a replica is behind.
+                // Mounts that take turns writing can end every epoch while a replica is still
+                // stale.
                 boolean lastChance = suspectsMiss && i == QUERIES_MAX - 1 && verdict.isProven();
                 if (now.epoch() == verdict.row().epoch() || lastChance) {
                     bad.add(verdict);

@@ -12,12 +12,15 @@ import org.keelfs.register.Digest;
 import org.keelfs.register.Hint;
 import org.keelfs.schema.ChunkRow;
 
-/** Chooses the replica set of a restored row from what the nodes have of its chunk. Pure. */
+/**
+ * Chooses a chunk's replica set after a restore, from what the nodes hold of the chunk. The
+ * restored row cannot be trusted, because the chunk may have moved since the backup. Pure.
+ */
 final class ReplicaChoice {
     private ReplicaChoice() {}
 
     /**
-     * Whether the replica has a seal and sectors. A non-voting one stays non-voting where it is
+     * Whether the replica has a seal and sectors. A non-voting replica stays non-voting where it is
      * found.
      */
     static boolean holds(Replica replica) {
@@ -28,7 +31,10 @@ final class ReplicaChoice {
         return replica.votes() && replica.sealed() > 0 && replica.digest().equals(Digest.EMPTY);
     }
 
-    /** Such a replica has all that the copy knows of. */
+    /**
+     * Whether the replica was sealed since the backup, and so has all the data that the backup
+     * knows of.
+     */
     private static boolean isSealedSince(ChunkRow row, Replica replica) {
         return replica.votes()
                 && (replica.sealed() > row.epoch()
@@ -56,7 +62,7 @@ final class ReplicaChoice {
     /**
      * Whether no write of the chunk was ever acknowledged (R11).
      *
-     * @param isHeld whether a hold has kept all nodes from dropping it
+     * @param isHeld whether a backup hold has prevented all nodes from dropping it
      * @param unwritten the nodes with neither sectors nor a tombstone
      */
     static boolean wasNeverWritten(
@@ -68,8 +74,9 @@ final class ReplicaChoice {
     }
 
     /**
-     * Tombstones never vote. If the later members are lost, a set with them would look usable.
-     * Returns a set that shows its lack of a majority, or null if there is none.
+     * Guards against members that have only a tombstone. Tombstones never vote, so if the later
+     * members are lost, a set that includes them would wrongly look usable. In that case, returns a
+     * set whose lack of a majority is visible, or null if there is none.
      *
      * @param unwritten the nodes with neither sectors nor a tombstone
      */
@@ -114,7 +121,7 @@ final class ReplicaChoice {
         ReplicaSet old = row.replicas();
         Predicate<Replica> isMember = replica -> old.contains(replica.node());
         boolean countsEmpty = wasEmpty(row, replicas);
-        // An older seal outside of the set is what a move before the copy has left behind.
+        // An older seal outside the set is a leftover of a move made before the backup.
         List<Replica> holders =
                 replicas.stream()
                         .filter(
@@ -127,13 +134,15 @@ final class ReplicaChoice {
                                         .thenComparing(isMember::test)
                                         .reversed())
                         .toList();
-        // One node alone must not talk its way into a set: its seal would erase the others.
+        // A node must not enter a set on its own claim alone, because its seal would erase the
+        // other replicas.
         List<Replica> trusted =
                 holders.stream().filter(r -> isMember.test(r) || isConfirmed(r, holders)).toList();
         long silent = replicas.stream().filter(r -> !r.answers() && !r.isLost()).count();
 
-        // A majority of the old set has all that the copy knows of. Else each majority of any
-        // later set has to be among the answers, and its last seal has to be trusted.
+        // A majority of the old set has all the data that the backup knows of. Otherwise, every
+        // majority of any later set must be represented among the replies, and its last seal must
+        // be trusted.
         boolean enough =
                 holders.stream().filter(isMember).filter(Replica::votes).count() >= old.majority()
                         || (trusted.size() >= old.majority()
@@ -151,7 +160,7 @@ final class ReplicaChoice {
                 && !later.isEmpty()
                 && replicas.stream()
                         .anyMatch(r -> isMember.test(r) && r.votes() && r.sealed() == 0)) {
-            // The set has shrunk since the copy. Its former members have tombstones, which never
+            // The set has shrunk since the backup. Its former members have tombstones, which never
             // vote.
             return new ReplicaSet(later);
         }
@@ -168,8 +177,8 @@ final class ReplicaChoice {
     }
 
     /**
-     * Whether a chunk over a pack had no sector of its own: it was never sealed, or a majority has
-     * a seal without sectors.
+     * Whether a chunk that overlays an erasure-coded chunk (pack) had no sector of its own: it was
+     * never sealed, or a majority has a seal without sectors.
      */
     static boolean isEmptyOverPack(ChunkRow row, List<Replica> members) {
         long empty =
@@ -186,7 +195,10 @@ final class ReplicaChoice {
                 > 1;
     }
 
-    /** The first holders, and old members for the rest. A member without the chunk comes last. */
+    /**
+     * Builds a set from the first holders, and fills it up with old members. A member without the
+     * chunk comes last.
+     */
     private static ReplicaSet filled(ReplicaSet old, List<Replica> holders, List<Replica> all) {
         Stream<Replica> members =
                 all.stream()

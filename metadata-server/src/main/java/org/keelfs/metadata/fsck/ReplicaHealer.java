@@ -10,12 +10,15 @@ import org.keelfs.metadata.fsck.Finding.Kind;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.model.ChunkId;
 
-/** Orders repairs of bad replicas, and checks the result. Confined to one thread. */
+/**
+ * Requests repairs of bad replicas from the healer, and verifies the result. Confined to one
+ * thread.
+ */
 final class ReplicaHealer {
     /** Chunks that are healed at a time. */
     private static final int HEALED_MAX = 8;
 
-    /** Rounds in which no chunk gets better, until the healer gives up. */
+    /** Number of consecutive rounds without improvement after which the repair is abandoned. */
     private static final int IDLE_ROUNDS_MAX = 3;
 
     private final Fsck.Parts parts;
@@ -34,7 +37,10 @@ final class ReplicaHealer {
         this.steps = steps;
     }
 
-    /** Returns the verdicts that remain. The healer may repair the same chunks meanwhile. */
+    /**
+     * Repairs the chunks, and returns the verdicts that remain. The background healer may repair
+     * the same chunks concurrently.
+     */
     List<Verdict> heal(List<Verdict> found) throws InterruptedException {
         List<Verdict> left = found;
         int idle = 0;

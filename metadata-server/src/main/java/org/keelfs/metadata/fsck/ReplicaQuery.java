@@ -34,15 +34,16 @@ import org.keelfs.wire.SectorAnswer;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
 
 /**
- * Asks the nodes for the seals and digests of chunks, in the epoch that is in effect. So a seal or
- * a write that is under way goes on. Confined to the service's executor.
+ * Queries the nodes for the seals and digests of chunks. It uses each chunk's current epoch, so
+ * that a seal or write in progress is not disturbed. Confined to the service's executor.
  */
 public final class ReplicaQuery {
-    /** Chunks of one query: a millisecond for their capabilities. */
+    /** Maximum chunks in one query. Issuing their capabilities takes a millisecond. */
     static final int CHUNKS_MAX = 128;
 
     /**
-     * The answer to STAMPS has the digest of the whole chunk, however few sectors are asked for.
+     * The reply to STAMPS contains the digest of the whole chunk, however few sectors are
+     * requested.
      */
     private static final SectorRun ONE = new SectorRun(0, 1);
 
@@ -123,7 +124,10 @@ public final class ReplicaQuery {
                         });
     }
 
-    /** A non-voting node answers the questions of healing like any other. */
+    /**
+     * Marks a replica as non-voting where that applies, because a non-voting node replies to
+     * healing queries like any other.
+     */
     private static Replica withVote(
             Replica replica, Map<NodeId, NonVoting> nonVoting, long membersSince) {
         return replica.votes()
@@ -135,11 +139,11 @@ public final class ReplicaQuery {
     }
 
     /**
-     * Asks any nodes what they have of these chunks. The question has epoch 0: it promises nothing,
-     * and is answered whatever the node has promised.
+     * Asks arbitrary nodes what they have of these chunks. The query uses epoch 0, so it causes no
+     * promise and gets a reply regardless of what the node has promised.
      *
      * @param whom the nodes to ask for a chunk
-     * @param skipped nodes that count as silent
+     * @param skipped nodes to treat as unreachable
      */
     CompletableFuture<List<List<Replica>>> search(
             List<ChunkRow> rows, Function<ChunkRow, List<NodeId>> whom, Set<NodeId> skipped) {
@@ -164,7 +168,7 @@ public final class ReplicaQuery {
         return send(rows, batches, unanswered);
     }
 
-    /** The client of a node. Fails if the node is silent. */
+    /** The client of a node. Fails if the node is unreachable. */
     CompletableFuture<RpcClient> clientOf(NodeId id) {
         return state(id) == State.UNANSWERED && links.to(id) instanceof RpcClient client
                 ? CompletableFuture.completedFuture(client)
@@ -188,7 +192,7 @@ public final class ReplicaQuery {
         return answer == null ? without : answer.join().getOrDefault(chunk, without);
     }
 
-    /** Without an answer the map is empty. */
+    /** Sends a batch to a node. The map is empty if the node does not reply. */
     private CompletableFuture<Map<ChunkId, Replica>> call(NodeId node, Batch batch) {
         return links.ask(node, batch.capabilities, batch.operations)
                 .thenApply(
@@ -204,7 +208,7 @@ public final class ReplicaQuery {
                         });
     }
 
-    /** Null when the answer says nothing about the replica. */
+    /** Converts a node's reply, or returns null if it says nothing about the replica. */
     private static @Nullable Replica replica(NodeId node, SectorAnswer answer) {
         if (!(answer instanceof SectorAnswer.Replied(RegisterReply reply))) {
             return null;
@@ -212,7 +216,7 @@ public final class ReplicaQuery {
         return switch (reply) {
             case RegisterReply.StampsAnswer(var _, long sealed, Digest digest) ->
                     new Replica(node, State.VOTES, sealed, digest);
-            // The node does not have the chunk, and has dropped a younger one (R11).
+            // The node does not have the chunk, and has dropped a newer one (R11).
             case RegisterReply.Stale _ -> Replica.of(node, State.VOTES);
             case RegisterReply.Refused(Reason reason) when reason == Reason.DAMAGED ->
                     Replica.of(node, State.DAMAGED);

@@ -15,14 +15,15 @@ import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 
 /**
- * Decides how the replicas of a chunk are healed: with a seal that brings all of them to the same
- * contents, on other nodes in place of removed ones. A silent node keeps its replica and its vote.
+ * Decides how the replicas of a chunk are healed. A seal brings all of them to the same contents,
+ * and removed nodes are replaced by others. An unreachable node keeps its replica and its vote.
  *
  * @param repairs whether any replica may be changed
- * @param fromOneReplica whether a chunk that has lost a majority for good is opened from the rest
+ * @param fromOneReplica whether a chunk that has permanently lost its majority is opened from the
+ *     remaining replicas
  */
 record ReplicaRepair(boolean repairs, boolean fromOneReplica) {
-    /** Whether there is something to do now. */
+    /** Whether the chunk can be repaired now. */
     boolean isPossible(Verdict verdict) {
         if (!repairs || verdict.kind() == Kind.LOST) {
             return false;
@@ -35,14 +36,14 @@ record ReplicaRepair(boolean repairs, boolean fromOneReplica) {
         if (verdict.isProven() && answering >= verdict.row().replicas().majority()) {
             return true;
         }
-        // A node that does not answer may have the last writes.
+        // A node that does not respond may have the latest writes.
         return fromOneReplica
                 && verdict.replicas().stream().allMatch(r -> r.answers() || r.isLost());
     }
 
     /**
-     * The members that catch up before the seal of {@link #plan}. A rescue has no OPEN epoch for
-     * that.
+     * The members that catch up before the seal of {@link #plan}. There are none when a chunk is
+     * rescued without a majority, because it has no OPEN epoch in which to catch up.
      */
     static LaggingMembers lagging(Verdict verdict, boolean first) {
         if (!verdict.hasMajority()) {
@@ -67,8 +68,8 @@ record ReplicaRepair(boolean repairs, boolean fromOneReplica) {
     }
 
     /**
-     * Plans the repair of a chunk for which {@link #isPossible} holds. Without a majority the best
-     * replicas decide alone, also non-voting ones: what only the others had is gone.
+     * Plans the repair of a chunk for which {@link #isPossible} holds. Without a majority, the best
+     * replicas decide alone, even non-voting ones, and data that only the others had is lost.
      *
      * @param members all nodes
      * @param candidates nodes that may get a replica

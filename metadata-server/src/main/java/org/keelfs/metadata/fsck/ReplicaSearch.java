@@ -40,14 +40,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * After a restore, asks the nodes where the replicas of each chunk are now, and corrects the rows.
- * {@link PackSearch} does the same for packs. Changes nothing at the nodes. No session uses a chunk
- * before it is found. Confined to the check's thread.
+ * Locates the replicas of every chunk after the database was restored from a backup. Chunks may
+ * have moved since the backup, so the search asks the nodes where they are now and corrects the
+ * rows. {@link PackSearch} does the same for erasure-coded chunks (packs). The search changes
+ * nothing on the nodes, and no session uses a chunk before it is found. Confined to the check's
+ * thread.
  */
 final class ReplicaSearch {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaSearch.class);
 
-    /** Attempts for a living node. One that has just registered may not have its keys yet. */
+    /** Attempts for a live node, because one that has just registered may not have its keys yet. */
     private static final int ATTEMPTS = 4;
 
     private static final long PAUSE_MS = 250;
@@ -55,7 +57,7 @@ final class ReplicaSearch {
     private final Fsck.Parts parts;
     private final TableCheck.Steps steps;
 
-    /** Nodes that have failed to answer. They are not asked again. */
+    /** Nodes that have failed to respond. They are not queried again. */
     private final Set<NodeId> silent = new TreeSet<>();
 
     private long restore;
@@ -95,14 +97,14 @@ final class ReplicaSearch {
         }
     }
 
-    /** The nodes that may have replicas which the search has not seen. */
+    /** The unreachable nodes, which may have replicas that the search has not seen. */
     Set<NodeId> silent() {
         return silent;
     }
 
     /**
      * Whether fragments that the end of the restore would delete may belong to a missing chunk.
-     * Nodes that the copy does not know may have the rest of its pack, or its tombstones.
+     * Nodes that the backup does not know may have the rest of its pack, or its tombstones.
      */
     boolean waitsForUnknownNodes() throws InterruptedException {
         return onExecutor(parts.marks()::unknownNodes) > 0
@@ -208,7 +210,10 @@ final class ReplicaSearch {
                                         < set.majority());
     }
 
-    /** Lets the server delete and heal again. Refused if a node was silent. */
+    /**
+     * Ends the restore, so that the server deletes and heals again. Returns false if a node was
+     * unreachable.
+     */
     boolean endRestore() throws InterruptedException {
         if (!silent.isEmpty()) {
             return false;
@@ -276,7 +281,7 @@ final class ReplicaSearch {
         return true;
     }
 
-    /** Returns false when the search has to begin anew. */
+    /** Returns false if the search has to start over. */
     private boolean search(List<ChunkRow> rows, long upTo) throws InterruptedException {
         List<List<Replica>> found = ask(rows, row -> row.replicas().nodes());
         Set<ChunkId> moved = new HashSet<>();
@@ -322,7 +327,7 @@ final class ReplicaSearch {
                     moved.contains(row.id())
                             && told.isEmpty()
                             && mayBeEmpty(row, found.get(i), facts);
-            // A silent node may have the fragments that the pack lacks.
+            // An unreachable node may have the fragments that the pack lacks.
             boolean waits = name != null && !silent.isEmpty();
             ReplicaSet at = waits ? null : ReplicaChoice.choose(row, replicas, mayBeEmpty);
             if (at != null && isHeld) {
@@ -350,7 +355,10 @@ final class ReplicaSearch {
         }
     }
 
-    /** A node without a replica may have a tombstone, and has to answer that question too. */
+    /**
+     * Treats a node without a replica as unreachable if it failed another query, because it may
+     * have a tombstone and must reply to that query too.
+     */
     private Replica unlessSilent(Replica replica) {
         return silent.contains(replica.node()) && replica.answers() && !ReplicaChoice.holds(replica)
                 ? Replica.of(replica.node(), Replica.State.SILENT)
@@ -358,8 +366,8 @@ final class ReplicaSearch {
     }
 
     /**
-     * A copy begins with its origin. A chunk beyond the end of the file may never have been
-     * written.
+     * Whether the chunk may legitimately have no sectors. A copy starts out with the contents of
+     * its origin, and a chunk beyond the end of the file may never have been written.
      */
     private boolean mayBeEmpty(
             ChunkRow row, List<Replica> members, Map<FragmentQuery.Held, ChunkFacts> facts) {
@@ -377,7 +385,10 @@ final class ReplicaSearch {
                         && told.getUnwritten();
     }
 
-    /** A snapshot may need a chunk that a truncation has taken from its file. */
+    /**
+     * Whether the chunk lies beyond the end of its file and no snapshot can need it. A snapshot may
+     * need a chunk that a truncation has removed from its file.
+     */
     static boolean isBehindTheSize(Tables tables, ChunkRow row) {
         InodeRow file = tables.inode(row.inode());
         return file != null

@@ -14,7 +14,10 @@ import org.keelfs.wire.proto.MetadataProto.FsckReply;
 
 /** Findings and progress of a check. The check's thread fills it, and any thread may read it. */
 final class Report implements TableCheck.Steps {
-    /** The caller asks several times a second. One that is silent for so long has ended. */
+    /**
+     * The caller polls several times a second, so one that has not polled for this long is assumed
+     * to have exited.
+     */
     private static final long ABANDONED_NS = 60_000_000_000L;
 
     /** A character has three bytes at most. */
@@ -48,7 +51,7 @@ final class Report implements TableCheck.Steps {
         return state.getRun();
     }
 
-    /** The check ends at its next step. */
+    /** Cancels the check, which stops at its next step. */
     synchronized void cancel() {
         cancelled = true;
     }
@@ -111,7 +114,10 @@ final class Report implements TableCheck.Steps {
                         .build());
     }
 
-    /** The end of a path says more than its begin. */
+    /**
+     * Truncates a text from the front, because the end of a path is more informative than its
+     * beginning.
+     */
     private static String cut(String text) {
         return text.substring(Math.max(0, text.length() - TEXT_CHARS_MAX));
     }

@@ -15,14 +15,17 @@ import org.keelfs.namespace.RowRepair;
 import org.keelfs.schema.Tables;
 
 /**
- * Applies repairs of the tables, one at a time. Mounts first give back their leases on what
- * changes, as for a command of another mount. Any thread.
+ * Applies repairs to the tables, one at a time. Leases on the affected inodes are recalled first,
+ * as for a command of another mount. May be called from any thread.
  */
 public final class RowRepairs {
-    /** Time for mounts to give back their leases: the time that a mount gives its calls. */
+    /**
+     * How long to wait for mounts to return their leases. It equals the timeout that a mount uses
+     * for its calls.
+     */
     private static final long WAIT_NS = 60_000_000_000L;
 
-    /** The server's own number. No mount has it. */
+    /** The session id that the server uses for itself. No mount has it. */
     private static final SessionId SERVER = new SessionId(0);
 
     private final MetadataLog log;
@@ -30,7 +33,7 @@ public final class RowRepairs {
     private final Clock clock;
     private final LeaseDriver leases;
 
-    /** One repair as a record of the log. Answers whether it was applied. */
+    /** One repair as a record of the log. Returns whether it was applied. */
     private record RepairTransaction(RowRepair repair) implements Transaction<Boolean> {
         @Override
         public Boolean apply(Tables tables) {
@@ -45,7 +48,10 @@ public final class RowRepairs {
         this.leases = leases;
     }
 
-    /** Waits until the repair is applied. Returns whether the rows were as they were found. */
+    /**
+     * Waits until the repair is applied. Returns whether the rows were still in the state in which
+     * the check found them.
+     */
     boolean apply(RowRepair repair) {
         var done = new CompletableFuture<Boolean>();
         executor.execute(

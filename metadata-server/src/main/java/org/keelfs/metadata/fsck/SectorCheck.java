@@ -14,7 +14,8 @@ import org.keelfs.schema.Counter;
 import org.keelfs.wire.proto.InspectProto.ChunkFacts;
 
 /**
- * Has the nodes read all their replicas, for {@code fsck --deep}. Confined to the check's thread.
+ * Makes the nodes read all sectors of their replicas, for {@code fsck --deep}. Confined to the
+ * check's thread.
  */
 final class SectorCheck {
     /** Chunks between two steps of the progress. */
@@ -42,7 +43,8 @@ final class SectorCheck {
      * @param left gets the other damaged ones, unless the healer knows their sectors as lost
      */
     void run(Consumer<Finding> repaired, Consumer<Finding> left) throws InterruptedException {
-        // Newer chunks may come faster than they are read.
+        // Stop at the currently newest chunk, because new chunks may be created faster than they
+        // are read.
         long newest = parts.log().readCommitted(tables -> tables.counter(Counter.CHUNK));
         for (List<ChunkRow> rows = rowsAfter(0);
                 !rows.isEmpty() && rows.getFirst().id().value() <= newest;

@@ -23,8 +23,9 @@ import org.keelfs.wire.proto.InspectProto.ChunkFacts;
 import org.keelfs.wire.proto.PackProto.FragmentLabelValue;
 
 /**
- * The fragments that nodes have and no restored row knows, by their labels. Confined to the check's
- * thread.
+ * The fragments that exist on nodes but that no restored row refers to, indexed by their labels.
+ * After a restore they are used to locate the fragments of erasure-coded chunks (packs). Confined
+ * to the check's thread.
  */
 final class StrayFragments {
     private final FragmentQuery query;
@@ -77,7 +78,7 @@ final class StrayFragments {
         }
     }
 
-    /** The row of a pack without places, or null if no label has this name. */
+    /** The row of a pack without fragment locations, or null if no label has this name. */
     @Nullable PackRow rowOf(PackName name) throws InterruptedException {
         for (Stray stray : found.getOrDefault(name, List.of())) {
             FragmentLabelValue label =
@@ -100,9 +101,10 @@ final class StrayFragments {
     }
 
     /**
-     * The best copy of a fragment, or null. Only the packer could write under the first id of a
-     * fragment. A copy under another id has to prove its hash, or else comes last: the tags of its
-     * undamaged sectors still protect each read.
+     * Returns the best copy of a fragment, or null. A copy under the fragment's original id is
+     * trusted, because only the packer could write under that id. A copy under another id has to
+     * prove its hash, or else is the last choice; the tags of its undamaged sectors still protect
+     * each read.
      */
     @Nullable Fragment find(PackRow pack, int index) throws InterruptedException {
         ChunkId first = firstId(pack, index);

@@ -27,8 +27,9 @@ import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeRow;
 
 /**
- * Compares all rows of one consistent state of the tables. So changes meanwhile cause no finding.
- * The check reads each inode, name, position and chunk twice at most.
+ * Checks the rows of the metadata tables against each other: directory entries, link counts, sizes,
+ * reference counts and counters. It reads one consistent state of the tables, so concurrent changes
+ * cause no false findings. Each inode, directory entry, position and chunk is read at most twice.
  */
 final class TableCheck {
     /** Rows that are read at a time. */
@@ -49,12 +50,12 @@ final class TableCheck {
     /** Whether the count has seen all references of snapshots. */
     private boolean hasSoundLayers;
 
-    /** Hears of the progress. */
+    /** Receives progress reports. */
     interface Steps {
         /** Another part of the work begins. */
         default void begin(String doing, long rowsMax) {}
 
-        /** So many rows are read. May throw to end the check. */
+        /** Reports that this many more rows were read. May throw to cancel the check. */
         void onRows(int count);
 
         /** A replica of this chunk could not be compared, or not be read. */
@@ -110,8 +111,8 @@ final class TableCheck {
     /**
      * Runs the action for each inode.
      *
-     * @param onRows hears of each number of rows that is done
-     * @return their number
+     * @param onRows called with the number of rows after each page
+     * @return the number of inodes
      */
     static long forEachInode(Tables tables, IntConsumer onRows, Consumer<InodeRow> action) {
         long count = 0;
@@ -135,7 +136,7 @@ final class TableCheck {
         return count;
     }
 
-    /** Runs the action for each name in a directory. */
+    /** Runs the action for each entry of a directory. */
     static void forEachEntry(Tables tables, InodeId directory, Consumer<EntryRow> action) {
         Pages.of(
                         0L,
@@ -273,7 +274,11 @@ final class TableCheck {
         hasSoundLayers = contradictions.isEmpty();
     }
 
-    /** A count that lacks a snapshot's reference would let the chunk be overwritten or deleted. */
+    /**
+     * Reports a wrong reference count, but drops a repair that would lower it while the snapshot
+     * layers are inconsistent. A count that lacks a snapshot's reference would let the chunk be
+     * overwritten or deleted.
+     */
     private void reportReferences(Finding finding) {
         boolean lowers =
                 switch (finding.repair()) {

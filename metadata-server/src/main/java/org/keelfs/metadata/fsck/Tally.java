@@ -7,8 +7,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Counts references to numbers that were drawn one after another. Nearly all have none or one,
- * which takes one bit each: 12 MB for 100 million. Counts up to 255 take a byte each.
+ * A compact counter of references to sequentially allocated ids. Nearly all ids have zero or one
+ * reference, which takes one bit each, or 12 MB for 100 million. Counts up to 255 take a byte each.
  */
 final class Tally {
     private static final int PAGE_BITS = 16;

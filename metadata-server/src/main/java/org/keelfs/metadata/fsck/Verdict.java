@@ -14,11 +14,11 @@ import org.keelfs.register.Hint;
 import org.keelfs.schema.ChunkRow;
 
 /**
- * The fault of the replicas of a chunk.
+ * The diagnosis of a chunk whose replicas are not all good.
  *
- * @param row the chunk as it was when its nodes were asked
+ * @param row the chunk as it was when its nodes were queried
  * @param replicas what all of its nodes have
- * @param bad those that are not as they should be
+ * @param bad the replicas that are not as they should be
  */
 record Verdict(ChunkRow row, Kind kind, List<Replica> replicas, List<Replica> bad) {
     /**
@@ -43,7 +43,7 @@ record Verdict(ChunkRow row, Kind kind, List<Replica> replicas, List<Replica> ba
             return new Verdict(row, Kind.LOST, replicas, bad);
         }
         boolean usable = voting.size() >= row.replicas().majority();
-        // Without a majority, a silent node may have the bytes.
+        // Without a majority, an unreachable node may have the data.
         if ((usable || bad.stream().allMatch(r -> r.isLost() || r.answers()))
                 && replicas.stream().allMatch(r -> r.digest().equals(Digest.EMPTY))
                 && isWritten.getAsBoolean()) {
@@ -74,7 +74,10 @@ record Verdict(ChunkRow row, Kind kind, List<Replica> replicas, List<Replica> ba
         return witnesses.isEmpty() ? newest(among) : witnesses;
     }
 
-    /** The same for a repair. Non-voting replicas count only where the others are no majority. */
+    /**
+     * The replicas that determine the contents in a repair. Non-voting replicas are considered only
+     * if the others do not form a majority.
+     */
     List<Replica> best() {
         return best(row, candidates());
     }
@@ -113,8 +116,8 @@ record Verdict(ChunkRow row, Kind kind, List<Replica> replicas, List<Replica> ba
     }
 
     /**
-     * Whether a replica lies, and only a node that does not answer can tell which. Replicas that
-     * are sealed in an epoch without a writer have the same contents.
+     * Whether some replica is lying, and only an unreachable node could tell which. Replicas that
+     * were sealed in an epoch without a writer must have the same contents.
      */
     boolean isDisputed() {
         return kind == Kind.DIVERGING
@@ -129,11 +132,12 @@ record Verdict(ChunkRow row, Kind kind, List<Replica> replicas, List<Replica> ba
     }
 
     /**
-     * A program may write the chunk while its nodes are asked. So a replica is bad only if two
-     * looks at it show the same, or if it has changed alone.
+     * Whether this verdict confirms an earlier one. An application may write the chunk while its
+     * nodes are queried, so a replica is bad only if two checks show the same state, or if it alone
+     * has changed.
      *
      * @param suspectsMiss whether a missed write was reported. Under load no replica looks the same
-     *     twice. So each difference counts then: a catch-up disturbs no program
+     *     twice, so every difference is then accepted; a catch-up does not disturb applications
      */
     boolean confirms(@Nullable Verdict before, boolean suspectsMiss) {
         boolean busy =
@@ -153,14 +157,14 @@ record Verdict(ChunkRow row, Kind kind, List<Replica> replicas, List<Replica> ba
         return replicas.stream().filter(replica -> !bad.contains(replica)).toList();
     }
 
-    /** Whether all bad replicas are on silent or removed nodes. These need no second check. */
+    /** Whether all bad replicas are on unreachable or removed nodes. These need no second check. */
     boolean isKnown() {
         return bad.stream()
                 .map(Replica::state)
                 .allMatch(s -> s == Replica.State.SILENT || s == Replica.State.REMOVED);
     }
 
-    /** The bad replicas to compare again. A silent node is compared when it is back. */
+    /** The bad replicas to compare again. An unreachable node is compared when it comes back. */
     List<NodeId> toCompareAgain() {
         return bad.stream()
                 .filter(

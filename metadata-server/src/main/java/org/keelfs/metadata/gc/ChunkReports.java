@@ -14,12 +14,15 @@ import org.keelfs.schema.Tables;
 import org.keelfs.wire.proto.MetadataProto.DropChunk;
 
 /**
- * Checks the chunk reports of the nodes. Nearly all reported chunks belong to their node. A reader
- * thread sorts these out, so that programs do not wait for it. Only {@link Garbage} decides about
- * the rest. Confined to the service's executor.
+ * Finds orphaned replicas in the chunk reports of the nodes. Nearly all reported chunks belong on
+ * their node, and a reader thread filters these out so that applications do not wait for that work.
+ * Only {@link Garbage} decides about the rest. Confined to the service's executor.
  */
 public final class ChunkReports {
-    /** One part is read at a time. A node whose part finds no place sends it again later. */
+    /**
+     * Maximum number of queued report parts, which are read one at a time. A node whose part is
+     * rejected resends it later.
+     */
     private static final int PARTS_MAX = 8;
 
     /** Chunks for one task of the executor: some milliseconds. */
@@ -72,7 +75,10 @@ public final class ChunkReports {
         return drops;
     }
 
-    /** An outdated row only leaves a replica until the next report. */
+    /**
+     * Whether the chunk belongs on the node. Reading an outdated row is harmless, because it only
+     * keeps a replica until the next report.
+     */
     private static boolean belongs(Tables tables, ChunkId id, NodeId node) {
         return tables.chunk(id) instanceof ChunkRow row
                 ? row.replicas().contains(node)
@@ -85,7 +91,8 @@ public final class ChunkReports {
             return CompletableFuture.completedFuture(drops);
         }
         int count = Math.min(TASK_CHUNKS, rest.size());
-        // The executor may run on an event loop. The change of threads lets that loop read calls.
+        // The executor may run on an event loop. Switching threads lets that loop read incoming
+        // calls.
         return garbage.onReport(node, rest.subList(0, count))
                 .thenAcceptAsync(drops::addAll, readers)
                 .thenComposeAsync(

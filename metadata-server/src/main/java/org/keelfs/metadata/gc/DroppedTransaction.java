@@ -10,8 +10,8 @@ import org.keelfs.schema.GarbageRow;
 import org.keelfs.schema.Tables;
 
 /**
- * A node has deleted these chunks durably, or is removed or lost. The last node's report deletes a
- * chunk's garbage row.
+ * Records that a node has durably deleted these chunks, or is removed or lost. A chunk's garbage
+ * row is deleted when its last node is accounted for.
  */
 public record DroppedTransaction(NodeId node, List<ChunkId> chunks)
         implements Transaction<Integer> {

@@ -24,8 +24,8 @@ import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.SectorAnswer;
 
 /**
- * Drives {@link FenceRound}s for chunks that an evicted session could still reach (rule R11).
- * Confined to the service's executor.
+ * Fences chunks that an evicted session could still reach, so that it can no longer write to them
+ * (rule R11). It drives one {@link FenceRound} for each chunk. Confined to the service's executor.
  */
 public final class Fencer {
     private static final RoundTimes ONE_ATTEMPT = new RoundTimes(1, Long.MAX_VALUE);
@@ -43,8 +43,8 @@ public final class Fencer {
     }
 
     /**
-     * Completes with what to record when a majority has promised the current epoch of each chunk.
-     * Fails with EIO when one cannot be fenced.
+     * Completes with the changes to record once a majority has promised the current epoch of each
+     * chunk. Fails with EIO if a chunk cannot be fenced.
      */
     public CompletableFuture<List<ChunkChange>> fence(List<Optional<ChunkRow>> rows) {
         List<CompletableFuture<ChunkChange>> fences =
@@ -54,8 +54,8 @@ public final class Fencer {
     }
 
     private CompletableFuture<ChunkChange> fence(ChunkRow row) {
-        // The file may keep the chunk. A replica of a copy that promised an epoch before it had the
-        // origin's contents would never get them.
+        // Include the origin, because the file may keep the chunk. A replica of a copy that
+        // promised an epoch before it had the origin's contents would never get them.
         ChunkRow origin = log.read(tables -> Copies.originOf(tables, row));
         var driver =
                 new Driver(
@@ -72,7 +72,7 @@ public final class Fencer {
                 });
     }
 
-    /** Runs one round. Each call ends by itself, so that the round needs no ticks. */
+    /** Runs one round. Every call completes or fails on its own, so the round needs no ticks. */
     private final class Driver implements RoundEffects<FenceOutcome> {
         final CompletableFuture<FenceOutcome> done = new CompletableFuture<>();
         private final FenceRound round;

@@ -43,8 +43,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Orders nodes to delete chunks without references. The orders travel with answers to heartbeats,
- * again and again until the node has deleted the chunk. Confined to the service's executor.
+ * Instructs nodes to delete chunks that have no references. The instructions are sent in heartbeat
+ * replies, and repeated until the node confirms the deletion. They are rate-limited so that a large
+ * deletion does not delay other calls. Confined to the service's executor.
  */
 public final class Garbage {
     private static final Logger LOG = LoggerFactory.getLogger(Garbage.class);
@@ -55,20 +56,27 @@ public final class Garbage {
     /** All heartbeats together read 10,000 rows a second at most. */
     private static final long ROW_NS = 100_000;
 
-    /** Pages for one heartbeat of each node. A search of an empty table steps over deleted rows. */
+    /**
+     * Pages read during one heartbeat of every node. Even a search of an empty table has to step
+     * over deleted rows.
+     */
     private static final int ROUND_PAGES = 8;
 
     /**
-     * Orders of one answer, times the nodes. Calls wait for the record of their acknowledgement.
+     * Limit on the deletions in one reply, multiplied by the number of nodes. Other calls wait for
+     * the record that acknowledges them.
      */
     private static final int ROUND_DROPS = 4_096;
 
-    /** Time for one order, and each node: 33,000 a second for 3 nodes, and 6,250 for 16 or more. */
+    /**
+     * Time charged for one deletion, per node. This allows 33,000 deletions a second with 3 nodes,
+     * and 6,250 with 16 or more.
+     */
     private static final long ORDER_NS = 10_000;
 
     private static final int PACED_NODES_MAX = 16;
 
-    /** So many nodes cannot all acknowledge at once. */
+    /** Limits bursts, so that many nodes cannot all acknowledge at once. */
     private static final long BURST_NS = 100_000_000;
 
     private final ThrottledLog limited = new ThrottledLog(LOG::info);
@@ -84,10 +92,13 @@ public final class Garbage {
     private final TokenBuckets reads = new TokenBuckets(ROW_NS, PAGE_ROWS);
     private final TokenBuckets orders = new TokenBuckets(ORDER_NS, BURST_NS / ORDER_NS);
 
-    /** The orders for the next heartbeats of each node. The next pass repeats lost ones. */
+    /**
+     * The deletions to send with the next heartbeats of each node. The next pass repeats those that
+     * get lost.
+     */
     private final Map<NodeId, SequencedMap<ChunkId, Long>> queues = new HashMap<>();
 
-    /** Nodes that were lost, and so have missed orders. */
+    /** Nodes that were lost, and so have missed deletions. */
     private final Set<NodeId> reportsDue = new HashSet<>();
 
     /** The last chunk that the present pass has read. */
@@ -100,7 +111,8 @@ public final class Garbage {
 
     /**
      * @param needed whether a replica that is not in the chunk's set must stay at its node
-     * @param lost nodes that are removed, or silent for so long that their chunks move away
+     * @param lost nodes that are removed, or unreachable for so long that their chunks are moved
+     *     away
      * @param pending whether an id is that of a fragment which may still get a row
      */
     public Garbage(
@@ -131,7 +143,7 @@ public final class Garbage {
         }
     }
 
-    /** The next chunks that this node has to delete, behind those of the last answer. */
+    /** The next chunks that this node has to delete, following those of the last reply. */
     public CompletableFuture<List<DropChunk>> dropsFor(NodeId node) {
         if (log.read(Restores::isPending)) {
             queues.clear();
@@ -168,7 +180,10 @@ public final class Garbage {
         return queues.computeIfAbsent(node, _ -> new LinkedHashMap<>());
     }
 
-    /** One cursor serves all nodes, so the cost does not grow with their number. */
+    /**
+     * Reads the next page of garbage rows. One cursor serves all nodes, so the cost does not grow
+     * with their number.
+     */
     private void readPage() {
         long nowNs = clock.nanoTime();
         if (!reads.hasTokens("", nowNs)) {
@@ -205,8 +220,8 @@ public final class Garbage {
     }
 
     /**
-     * A node cannot bring a deleted chunk back. So the log is synced before the node gets the
-     * order.
+     * Syncs the log before the node gets the instruction, because a node cannot bring a deleted
+     * chunk back.
      */
     private CompletableFuture<List<DropChunk>> durable(List<DropChunk> drops) {
         return drops.isEmpty()
@@ -215,8 +230,8 @@ public final class Garbage {
     }
 
     /**
-     * A packed chunk leaves a tombstone that names its pack. A restored database finds the pack by
-     * it.
+     * Builds the instruction to delete a chunk. A chunk that was converted to an erasure-coded
+     * chunk (pack) leaves a tombstone that names the pack, so that a restored database can find it.
      */
     private static DropChunk drop(Tables tables, ChunkId chunk, long epoch) {
         var drop = DropChunk.newBuilder().setChunk(chunk.value()).setFencedEpoch(epoch);
@@ -228,9 +243,10 @@ public final class Garbage {
     }
 
     /**
-     * Rows do not wait for lost nodes. They would pile up, and delay the orders to all other nodes.
-     * A lost node that comes back gets its orders for its report. Until then it may be needed for a
-     * fence.
+     * Treats lost nodes as if they had deleted their chunks, because otherwise the rows would pile
+     * up and delay the deletions on all other nodes. A lost node that comes back gets its deletions
+     * in response to its chunk report. A row that is not fenced yet keeps the node, which may be
+     * needed for the fence.
      */
     private void leaveOutLost(List<GarbageRow> rows) {
         Set<NodeId> away = lost.get();
@@ -305,13 +321,13 @@ public final class Garbage {
         }
         boolean known = Long.compareUnsigned(id.value(), tables.counter(Counter.CHUNK)) <= 0;
         boolean waits = tables.garbage(id) != null;
-        // An id that was never drawn means that this server has lost data. Such a chunk is left
-        // alone.
+        // An id that was never allocated means that this server has lost data. Such a chunk is
+        // left alone.
         if (!known || waits) {
             return null;
         }
-        // The chunk's last epoch is deleted with its row. The last epoch of the cluster is not
-        // below it.
+        // The chunk's last epoch was deleted with its row, so use the cluster's last epoch, which
+        // is at least as high.
         return drop(tables, id, epochs.last());
     }
 

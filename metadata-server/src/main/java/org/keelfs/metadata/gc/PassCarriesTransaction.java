@@ -4,8 +4,8 @@ import org.keelfs.metadata.log.Transaction;
 import org.keelfs.schema.Tables;
 
 /**
- * One step that passes usage up a tree that is too deep for one record. Answers whether more is
- * left.
+ * One step in propagating usage up a directory tree that is too deep for one record. Returns
+ * whether more work remains.
  */
 public record PassCarriesTransaction() implements Transaction<Boolean> {
     @Override

@@ -6,7 +6,9 @@ import org.keelfs.model.SessionId;
 import org.keelfs.namespace.Orphans;
 import org.keelfs.schema.Tables;
 
-/** Deletes some pins and answers of an ended session. Returns whether more are left. */
+/**
+ * Deletes a batch of the pins and stored replies of an ended session. Returns whether more remain.
+ */
 public record ReleaseSessionTransaction(SessionId session) implements Transaction<Boolean> {
     @Override
     public Boolean apply(Tables tables) {

@@ -13,9 +13,9 @@ import org.keelfs.schema.SessionRow;
 import org.keelfs.schema.Tables;
 
 /**
- * Finishes the removals that truncations, deletions and ended sessions left. The driver does one
- * step a tick, so that other calls are not held up. The work is recorded in the tables: a restarted
- * server continues it. Confined to the service's executor.
+ * Completes, in the background, the removals left by truncations, deletions and ended sessions. The
+ * driver takes one step per tick, so that other calls are not delayed. The pending work is recorded
+ * in the tables, so a restarted server continues it. Confined to the service's executor.
  */
 public final class RemovalDriver {
 
@@ -56,7 +56,7 @@ public final class RemovalDriver {
         return ended;
     }
 
-    /** The session may have left pins and answers. */
+    /** Schedules the cleanup of the pins and stored replies that the session may have left. */
     public void onSessionEnded(SessionId session) {
         if (endedSessions.size() < SESSIONS_MAX) {
             endedSessions.add(session);

@@ -32,9 +32,10 @@ import org.keelfs.wire.SectorAnswer;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
 
 /**
- * Asks each node whether it has all sectors of its fragments: after each start of the node or of
- * this server, and once a day. An older copy of a store, or one with a damaged log, lacks fragments
- * and does not know it (R12). Confined to the service's executor.
+ * Asks each node whether it has all sectors of its fragments of erasure-coded chunks (packs). This
+ * is needed because an older copy of a store, or one with a damaged log, lacks fragments without
+ * knowing it (R12). The check runs after each start of the node or of this server, and once a day.
+ * Confined to the service's executor.
  */
 final class FragmentRollCall {
     /** Packs of one tick. Each node gets one frame for them. */
@@ -42,10 +43,10 @@ final class FragmentRollCall {
 
     private static final long PERIOD_NS = TimeUnit.DAYS.toNanos(1);
 
-    /** Pause for a node that has not answered. */
+    /** Retry delay for a node that has not responded. */
     private static final long RETRY_NS = TimeUnit.SECONDS.toNanos(3);
 
-    /** The next roll call of a node, as long as this start of it runs. */
+    /** The time of a node's next roll call, valid until the node restarts. */
     private record NextCall(long start, long atNs) {}
 
     private final ServiceContext context;
@@ -61,7 +62,7 @@ final class FragmentRollCall {
 
     private NodeSetWalk walk = new NodeSetWalk(List.of());
 
-    /** Calls to nodes and to the census. */
+    /** Number of outstanding calls to nodes and to the census. */
     private int unanswered;
 
     FragmentRollCall(
@@ -91,7 +92,10 @@ final class FragmentRollCall {
         }
     }
 
-    /** A rebuilt pack has another node set, and may escape the present walk. */
+    /**
+     * Checks a rebuilt pack right away, because it has a new node set and the current scan may miss
+     * it.
+     */
     void onRebuilt(long pack) {
         askAll(List.of(pack));
     }

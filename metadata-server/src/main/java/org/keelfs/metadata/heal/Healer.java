@@ -36,19 +36,22 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Moves replicas to other nodes (R9): from lost and draining nodes, and where two replicas of a
- * chunk share a rack or a host without need. The node that gets a replica first copies the chunk
- * from the others, while programs go on using it. Only then the set changes, and requests for the
- * chunk wait for some round trips. The old replica keeps its vote until the new set is committed.
- * Confined to the service's executor.
+ * Restores redundancy by moving replicas to other nodes (R9): away from lost and draining nodes,
+ * and wherever two replicas of a chunk needlessly share a rack or a host. The target node first
+ * copies the chunk from the other replicas while applications keep using it. Only then is the
+ * replica set changed, during which requests for the chunk wait for a few round trips. The old
+ * replica keeps its vote until the new set is committed. Confined to the service's executor.
  */
 public final class Healer {
     private static final Logger LOG = LoggerFactory.getLogger(Healer.class);
 
-    /** Chunks that are looked at again in one batch, to begin their move. */
+    /** Maximum chunks that one batch re-examines in order to start their moves. */
     private static final int TRIES = 64;
 
-    /** Large moves that begin together end together, and their seals would hold up other calls. */
+    /**
+     * Maximum large moves started in one batch. Moves that start together end together, and their
+     * seals would delay other calls.
+     */
     private static final int LARGE_TRIES = 12;
 
     /** Chunks whose spare replicas are known. Those of others stay until the next report. */
@@ -72,7 +75,10 @@ public final class Healer {
     private final MoveWindow moving;
     private final Resizes resizes;
 
-    /** Orders that run or wait for their next attempt, beyond which no node can ask for more. */
+    /**
+     * Limit on operations that are running or waiting for a retry. Beyond it, nodes cannot request
+     * more repairs.
+     */
     private static final int ORDERS_MAX = 50_000;
 
     /** Nodes outside of a chunk's set that may have sectors which a member has lost. */
@@ -88,7 +94,7 @@ public final class Healer {
     private long bytesPerSecond;
 
     /**
-     * @param afterMs silence after which a node counts as lost
+     * @param afterMs how long a node must be unreachable before it is considered lost
      */
     public Healer(
             ServiceContext context,
@@ -113,7 +119,8 @@ public final class Healer {
         this.dueNs = clock.nanoTime();
         this.reviewNs = dueNs;
 
-        // Only a round of the chunks ends the progress, and forgets replaced stores.
+        // The callback starts a round over the chunks, because only such a round ends the progress
+        // and removes replaced stores.
         this.packs =
                 new PackHealer(
                         context,
@@ -140,14 +147,17 @@ public final class Healer {
         return needsSpare(row);
     }
 
-    /** Also true until each member has reported its unreadable sectors since its start. */
+    /**
+     * Whether the chunk's spare replicas must be kept. This is also true until each member has
+     * reported its unreadable sectors since its start.
+     */
     private boolean needsSpare(ChunkRow row) {
         return moving.contains(row.id())
                 || !nodes.haveReported(row.replicas())
                 || nodes.haveLostPartOf(row.id(), row.replicas());
     }
 
-    /** Orders the deletion of spare replicas once the members have all sectors again. */
+    /** Requests the deletion of spare replicas once the members have all sectors again. */
     private void dropSpares() {
         for (ChunkId chunk : List.copyOf(spares.keySet())) {
             ChunkRow row = log.read(tables -> tables.chunk(chunk));
@@ -160,7 +170,7 @@ public final class Healer {
         }
     }
 
-    /** The healing of packs. */
+    /** The healer for erasure-coded chunks (packs). */
     public PackHealer packs() {
         return packs;
     }
@@ -208,12 +218,15 @@ public final class Healer {
         return moving.settledEpoch();
     }
 
-    /** The present healing. */
+    /** The progress of the current healing. */
     public HealingProgress progress() {
         return progress;
     }
 
-    /** Limit for each node that copies; 0: healing is paused. Copies in progress go on. */
+    /**
+     * Sets the rate limit for each copying node. A rate of 0 pauses healing, but copies in progress
+     * continue.
+     */
     public void setRate(long newBytesPerSecond) {
         bytesPerSecond = newBytesPerSecond;
         packs.setRate(newBytesPerSecond);
@@ -223,12 +236,18 @@ public final class Healer {
         return bytesPerSecond;
     }
 
-    /** Nodes whose chunks move to other nodes, as of now: the next round may not know yet. */
+    /**
+     * The nodes whose chunks are being moved to other nodes. This is the current state, which the
+     * healing round may not reflect yet.
+     */
     public Set<NodeId> leaving() {
         return nodes.leaving(afterMs, clock);
     }
 
-    /** The same without nodes that an administrator drains. */
+    /**
+     * The nodes whose chunks are being moved because they are lost. Unlike {@link #leaving}, this
+     * excludes nodes that an administrator is draining.
+     */
     public Set<NodeId> lost() {
         return nodes.lost(afterMs, clock);
     }
@@ -280,7 +299,10 @@ public final class Healer {
                 .reusing(nodes.copysets());
     }
 
-    /** A small chunk moves in milliseconds. So the next move does not wait for a tick. */
+    /**
+     * Starts further moves without waiting for the next tick, because a small chunk moves in
+     * milliseconds.
+     */
     private void moveOn() {
         if (bytesPerSecond != 0 && !log.read(Restores::isPending)) {
             long nowNs = clock.nanoTime();
@@ -311,7 +333,7 @@ public final class Healer {
     private void lookAtNodes(long nowNs) {
         Set<NodeId> nowLiving = nodes.living(nowNs);
         Set<NodeId> nowTargets = nodes.targets(nowNs);
-        // A node that has room again makes moves possible, as one that comes does.
+        // A node that has free space again makes moves possible, just as a new node does.
         boolean hasNewTarget = !targets.containsAll(nowTargets);
         targets = nowTargets;
         if (hasNewTarget || !nowLiving.equals(living)) {
@@ -413,7 +435,10 @@ public final class Healer {
         }
     }
 
-    /** Its origin is on the same nodes, and neither can move before that. */
+    /**
+     * Opens the chunk if it is an unfinished copy. Its origin is on the same nodes, and neither can
+     * move until the copy is opened.
+     */
     private void openIfCopy(ChunkRow row, long nowNs) {
         if (row.origin() != null) {
             var members =
@@ -423,7 +448,10 @@ public final class Healer {
         }
     }
 
-    /** Chunks that lack a replica go first. */
+    /**
+     * Starts changes of the replica count, unless chunks that lack a replica are waiting, which
+     * have priority.
+     */
     private void beginResizes(long nowNs) {
         if (bytesPerSecond == 0
                 || !resizes.hasNext()
@@ -440,8 +468,8 @@ public final class Healer {
     }
 
     /**
-     * Returns false if the chunk needs no other number of replicas, or cannot get it. The next pass
-     * finds a chunk that is busy now.
+     * Returns false if the chunk already has the right number of replicas, or cannot get it. A
+     * chunk that is busy now is found again by the next pass.
      */
     private boolean resize(ChunkId chunk, MoveChooser chooser, boolean small, long nowNs) {
         ChunkRow row = log.read(tables -> tables.chunk(chunk));
@@ -572,9 +600,9 @@ public final class Healer {
     }
 
     /**
-     * Orders a node to repair the damaged sectors of its replica from the other replicas, and from
-     * those that nodes outside of the set still have. The node takes only the very versions that it
-     * lost.
+     * Instructs a node to repair the damaged sectors of its replica from the other replicas, and
+     * from those that nodes outside the set still have. The node accepts only the exact versions
+     * that it lost.
      */
     public void repairSectors(NodeId node, ChunkId chunk) {
         packs.onUnreadable(node, chunk);
@@ -594,7 +622,10 @@ public final class Healer {
         }
     }
 
-    /** As {@link #repairSectors}, without any pause. Answers how many sectors have no good copy. */
+    /**
+     * Like {@link #repairSectors}, but without the delay between attempts. Completes with the
+     * number of sectors that have no intact copy.
+     */
     public CompletableFuture<Long> repairSectorsNow(NodeId node, ChunkRow row) {
         Set<NodeId> sources = new LinkedHashSet<>(row.replicas().nodes());
         sources.addAll(spares.getOrDefault(row.id(), Set.of()));

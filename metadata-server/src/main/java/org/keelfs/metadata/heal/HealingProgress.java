@@ -1,6 +1,8 @@
 package org.keelfs.metadata.heal;
 
-/** How far the present healing is: from its first move until nothing has to move. */
+/**
+ * The progress of the current healing, counted from its first move until nothing is left to move.
+ */
 public final class HealingProgress {
     private boolean running;
     private long beganNs;
@@ -27,7 +29,7 @@ public final class HealingProgress {
         running = false;
     }
 
-    /** Milliseconds since it began; 0: nothing has to move. */
+    /** Milliseconds since the healing began, or 0 if nothing has to move. */
     public long ms(long nowNs) {
         return running ? Math.max(1, (nowNs - beganNs) / 1_000_000) : 0;
     }

@@ -22,12 +22,13 @@ import org.keelfs.schema.PackRow;
 import org.keelfs.schema.Tables;
 
 /**
- * One search for moves. A round begins with a count of the census, and sorts the replica sets by
- * their urgency. The index by node set then gives the chunks of those sets that need a move, as
- * fast as the moves are taken. No other chunk is read. Confined to the service's executor.
+ * One search for the chunks that have to move, designed to avoid scanning all chunks. A round
+ * starts from a count of the census, and sorts the replica sets by urgency. It then reads the
+ * chunks of the sets that need a move from the index by node set, only as fast as the moves are
+ * started. No other chunk is read. Confined to the service's executor.
  */
 final class HealingRound {
-    /** Moves that wait to be taken: enough for several ticks. */
+    /** Maximum number of pending moves, enough for several ticks. */
     static final int WISHES_MAX = 4_096;
 
     /** Rows of one tick: some milliseconds of reading, and 10,000 moves a second. */
@@ -36,13 +37,16 @@ final class HealingRound {
     /** Sets that one tick sorts: some milliseconds. */
     private static final int TICK_SETS = 4_096;
 
-    /** Equally urgent sets take turns with so many chunks, so that all their nodes copy. */
+    /**
+     * Equally urgent sets take turns with this many chunks each, so that all their nodes are kept
+     * copying.
+     */
     private static final int TURN_ROWS = 64;
 
-    /** The search for the most similar set costs as much as these rows. */
+    /** The search for the most similar set costs as much as reading this many rows. */
     private static final int SEARCH_ROWS = 16;
 
-    /** Ticks of lesser moves until urgent chunks get another look: half a minute. */
+    /** Ticks spent on less urgent moves before urgent chunks are checked again: half a minute. */
     private static final int LESSER_TICKS = 300;
 
     /**
@@ -53,10 +57,13 @@ final class HealingRound {
     /** Pause before the next round while chunks are on their way or have to be tried again. */
     private static final long PAUSE_NS = 2_000_000_000L;
 
-    /** Pause while no move is possible. A node that comes ends it. */
+    /** Pause while no move is possible. It ends early when a node joins or returns. */
     private static final long STUCK_NS = 10_000_000_000L;
 
-    /** Pause when nothing has to move. A node that comes, leaves or has room again ends it. */
+    /**
+     * Pause when nothing has to move. It ends early when a node joins, returns, leaves or has free
+     * space again.
+     */
     private static final long IDLE_NS = 600_000_000_000L;
 
     private final TreeSet<PendingMove> wishes =
@@ -67,7 +74,7 @@ final class HealingRound {
     /** The sets that need a move and have unread chunks, by their urgency. */
     private final TreeMap<Integer, Deque<PendingSet>> sets = new TreeMap<>();
 
-    /** Null until the count has come. */
+    /** The replica sets still to be sorted, or null until the census count has arrived. */
     private @Nullable Iterator<NodeSetCount> unsorted;
 
     private Iterator<Long> damaged = Collections.emptyIterator();
@@ -80,7 +87,7 @@ final class HealingRound {
 
     private String needs = "";
 
-    /** Ticks left for lesser moves; 0: no limit runs. */
+    /** Ticks left for less urgent moves, or 0 if no limit is in effect. */
     private int lesserTicks;
 
     /**
@@ -91,17 +98,23 @@ final class HealingRound {
     record PendingMove(int urgency, ChunkId chunk) {}
 
     /**
-     * @param unread by the count
+     * @param unread chunks of the set that have not been read yet, according to the census count
      */
     private record PendingSet(NodeSet nodeSet, NodeSetWalk walk, long unread) {}
 
-    /** The rules for chunks, or those for packs. An urgency is NONE if nothing has to move. */
+    /**
+     * The rules for chunks, or those for erasure-coded chunks (packs). An urgency is NONE if
+     * nothing has to move.
+     */
     private interface Judge {
         int urgency(NodeSet nodeSet);
 
         boolean canMove(NodeSet nodeSet);
 
-        /** Also NONE if the move cannot begin. Notes the help that it needs then. */
+        /**
+         * The urgency of one chunk or pack. It is also NONE if the move cannot start, in which case
+         * the required administrator action is recorded.
+         */
         int urgency(Tables tables, long id);
     }
 
@@ -113,7 +126,7 @@ final class HealingRound {
     }
 
     /**
-     * @param damagedPacks need a look, whatever their node set is
+     * @param damagedPacks packs that must be checked regardless of their node set
      */
     void onCount(List<NodeSetCount> counted, Set<Long> damagedPacks) {
         unsorted = counted.iterator();
@@ -169,7 +182,7 @@ final class HealingRound {
                 });
     }
 
-    /** The same for packs. Their ids are drawn like those of chunks. */
+    /** Finds the next rebuilds of packs. Pack ids are allocated like chunk ids. */
     HealingRound findRebuilds(Tables tables, FragmentChooser chooser) {
         return find(
                 tables,
@@ -235,7 +248,10 @@ final class HealingRound {
         wishes.tailSet(new PendingMove(MoveChooser.SURPLUS, new ChunkId(0))).clear();
     }
 
-    /** An urgent move may fail, or leave another one. Rebalancing behind it may take days. */
+    /**
+     * Limits the time spent on less urgent moves. An urgent move may fail or leave another one to
+     * do, which must not wait for rebalancing that can take days.
+     */
     private void limitLesserMoves() {
         if (!wishes.isEmpty() && wishes.first().urgency() < MoveChooser.RACK) {
             lesserTicks = LESSER_TICKS;
@@ -286,7 +302,8 @@ final class HealingRound {
         if (urgency >= MoveChooser.NONE) {
             return 1;
         }
-        // One chunk of a set that cannot move is enough to name the help.
+        // For a set that cannot move, one chunk is enough to determine what the administrator must
+        // do.
         boolean canMove = judge.canMove(set.nodeSet);
         List<Long> ids = set.walk.next(tables.nodeSets(), canMove ? TURN_ROWS : 1);
         ids.forEach(id -> look(tables, judge, id));
@@ -308,8 +325,8 @@ final class HealingRound {
     }
 
     /**
-     * The rebuild that a pack needs and that can begin, or null. Notes the help that the pack
-     * needs.
+     * The rebuild that a pack needs and that can start, or null. If it cannot start, records the
+     * required administrator action.
      */
     FragmentChooser.@Nullable FragmentMove moveOf(PackRow row, FragmentChooser chooser) {
         FragmentChooser.FragmentMove move = chooser.choose(row);
@@ -320,12 +337,15 @@ final class HealingRound {
         return move;
     }
 
-    /** Healing cannot go on without this help. */
+    /** Records the administrator action without which healing cannot continue. */
     void onStuck(String help) {
         needs = help;
     }
 
-    /** Whether a replica has to move and can. Notes the help that the chunk needs. */
+    /**
+     * Whether a replica has to move and can. If it cannot, records the required administrator
+     * action.
+     */
     boolean canMove(ChunkRow row, MoveChooser chooser) {
         int urgency = chooser.urgency(row);
         if (urgency >= MoveChooser.NONE) {
@@ -340,7 +360,7 @@ final class HealingRound {
         return obstacle == MoveChooser.Obstacle.NONE;
     }
 
-    /** The most urgent wish that is found and left, or null. */
+    /** The most urgent pending move, or null. */
     @Nullable PendingMove first() {
         return wishes.isEmpty() ? null : wishes.first();
     }
@@ -349,22 +369,22 @@ final class HealingRound {
         wishes.remove(wish);
     }
 
-    /** A chunk needs another look soon. */
+    /** Makes the next round start soon, because a chunk has to be checked again. */
     void retrySoon() {
         unfinished = true;
     }
 
-    /** Whether some chunk needs another look soon. */
+    /** Whether some chunk has to be checked again soon. */
     boolean isUnfinished() {
         return unfinished;
     }
 
-    /** The help that healing needs from an administrator, or an empty text. */
+    /** The action that healing requires from an administrator, or an empty string. */
     String needs() {
         return needs;
     }
 
-    /** Until the next round. */
+    /** Delay before the next round. */
     long pauseNs() {
         if (cut) {
             return 0;

@@ -14,11 +14,14 @@ import org.keelfs.wire.proto.MetadataProto.MoveChunkReply;
 import org.keelfs.wire.proto.NodeProto.Run;
 
 /**
- * Sectors of which no replica has a good copy. The nodes remember the damage, so a restarted server
- * learns of it again. Confined to the service's executor.
+ * Tracks the sectors of which no replica has an intact copy. The nodes remember the damage, so a
+ * restarted server learns of it again. Confined to the service's executor.
  */
 public final class LostRanges {
-    /** Chunks on record; up to 1 kB each. Others follow when these are deleted or written. */
+    /**
+     * Maximum chunks tracked, at up to 1 kB each. Further ones are added when these are deleted or
+     * overwritten.
+     */
     private static final int CHUNKS_MAX = 10_000;
 
     /** Pause between two searches for a good copy. The chunk cannot move during a search. */
@@ -53,7 +56,10 @@ public final class LostRanges {
         }
     }
 
-    /** The sectors that each member reports as lost. So one node alone has nothing erased. */
+    /**
+     * Returns the sectors that every member reports as lost, so that a single node cannot cause
+     * anything to be erased.
+     */
     static List<Run> lostAtAll(List<MoveChunkReply> replies) {
         int end = RegisterCodec.CHUNK_SECTORS_MAX;
         var common = new BitSet();
@@ -81,7 +87,7 @@ public final class LostRanges {
         return known != null && nowNs - known.searchedNs() < PAUSE_NS;
     }
 
-    /** A node has come that may have good copies. */
+    /** Allows immediate new searches, because a node has appeared that may have intact copies. */
     void endPauses() {
         chunks.replaceAll(
                 (chunk, part) ->

@@ -50,31 +50,42 @@ import org.keelfs.wire.proto.MetadataProto.Replica;
 import org.keelfs.wire.proto.NodeProto.Run;
 
 /**
- * Orders a storage node to copy a chunk, seals it, and records the result (R9). Confined to the
- * service's executor.
+ * Carries out a change of a chunk's replicas (R9). It instructs a storage node to copy the chunk
+ * while the chunk stays in use, then seals the chunk in a fresh epoch and commits the new replica
+ * set. It also drives the repair of stale and damaged replicas. Confined to the service's executor.
  */
 final class MoveDriver {
-    /** One chunk at the lowest rate. */
+    /** Timeout of a copy, long enough for one chunk at the lowest rate. */
     private static final long COPY_TIMEOUT_MS = 600_000;
 
     /** Other requests for the chunk wait for this long at most. */
     private static final long CHANGE_TIMEOUT_MS = 5_000;
 
-    /** The same whatever the progress is, for a seal that has little to carry. */
+    /**
+     * Limit on how long a chunk stays closed, regardless of progress, for a seal that has little
+     * data to transfer.
+     */
     private static final long CLOSED_MS_MAX = 7_000;
 
     /**
-     * After a copy of fewer bytes, a seal cannot have failed for the amount that it had to carry.
+     * If the copy transferred fewer bytes than this, a failed seal cannot be due to the amount of
+     * data that it had to transfer.
      */
     private static final long BUSY_BYTES = 1 << 20;
 
-    /** Time without progress of a catch-up, which may wait behind some others. */
+    /** How long a catch-up may make no progress. It may be queued behind several others. */
     private static final long CATCH_UP_TIMEOUT_MS = 120_000;
 
-    /** Orders of one catch-up. Mounts that take turns with a chunk end each epoch soon. */
+    /**
+     * Maximum requests in one catch-up. Several may be needed, because mounts that take turns
+     * writing a chunk end each epoch quickly.
+     */
     private static final int CATCH_UP_ORDERS_MAX = 32;
 
-    /** Such mounts wait this long for a catch-up in a fresh epoch. Then they get twice the time. */
+    /**
+     * How long mounts that take turns writing a chunk wait for a catch-up in a fresh epoch. They
+     * then get the chunk for twice this time.
+     */
     private static final long SLICE_MS = 500;
 
     /** Sectors of the largest chunk. Those beyond the end of a smaller one were never written. */
@@ -90,8 +101,8 @@ final class MoveDriver {
     private final LostRanges lost;
 
     /**
-     * Deletions that leave with the next task of the executor. Moves that end together share a
-     * call.
+     * Deletions to be sent by the next task of the executor, so that moves that end together share
+     * one call.
      */
     private final Map<NodeId, List<DropChunk>> drops = new HashMap<>();
 
@@ -115,8 +126,8 @@ final class MoveDriver {
     }
 
     /**
-     * Changes the replicas of a chunk: copies it to the nodes that join, seals it, and orders the
-     * leaving nodes to delete their replicas. Answers the number of copied bytes.
+     * Changes the replicas of a chunk: copies it to the nodes that join, seals it, and instructs
+     * the leaving nodes to delete their replicas. Completes with the number of copied bytes.
      *
      * @param row the chunk before the change
      */
@@ -125,10 +136,11 @@ final class MoveDriver {
     }
 
     /**
-     * Programs may rewrite a chunk faster than a node copies it, so that every short seal runs out
-     * of time. Such a change is repeated once, with a seal that may carry the whole chunk.
+     * Copies and seals a chunk. Applications may rewrite a chunk faster than a node copies it, so
+     * that every short seal times out. Such a change is repeated once, with a seal that may
+     * transfer the whole chunk.
      *
-     * @param prepared whether the seal has little to carry
+     * @param prepared whether the seal has little data to transfer
      */
     private CompletableFuture<Long> change(
             ChunkRow row, Reseal reseal, long bytesPerSecond, boolean prepared) {
@@ -181,8 +193,8 @@ final class MoveDriver {
     }
 
     /**
-     * The same for a set that nodes join, if the chunk is small. Answers nothing for a large chunk,
-     * which stays as it is.
+     * Changes the replicas like {@link #change}, for a set that nodes join, but only if the chunk
+     * is small. A large chunk is left unchanged, and the result is empty.
      */
     CompletableFuture<OptionalLong> moveIfSmall(ChunkRow row, Reseal move, long bytesPerSecond) {
         var copies =
@@ -211,8 +223,8 @@ final class MoveDriver {
     }
 
     /**
-     * The same for a smaller set. Its members first read all their sectors: only the leaving ones
-     * may have good copies.
+     * Changes the replicas to a smaller set. The remaining members first read all their sectors,
+     * because the leaving ones might have the only intact copies.
      */
     CompletableFuture<Long> shrink(ChunkRow row, Reseal reseal, BooleanSupplier isStillWanted) {
         return Futures.all(reseal.to().nodes().stream().map(node -> scrub(row.id(), node)).toList())
@@ -232,8 +244,8 @@ final class MoveDriver {
     }
 
     /**
-     * Answers whether the replica has damaged sectors. The node then reports them, and repairs
-     * them.
+     * Scrubs a replica, and completes with whether it has damaged sectors. The node then reports
+     * and repairs them.
      */
     private CompletableFuture<Boolean> scrub(ChunkId chunk, NodeId node) {
         RpcClient client = links.to(node);
@@ -259,7 +271,8 @@ final class MoveDriver {
 
     /**
      * Turns the first runs of sectors that no member can read into holes. The chunk is closed
-     * meanwhile, so no program has written them again. Answers the number of runs.
+     * during the operation, so that no application can have rewritten them. Completes with the
+     * number of runs.
      */
     CompletableFuture<Long> punchHoles(ChunkRow row) {
         List<NodeId> members = row.replicas().nodes();
@@ -377,7 +390,7 @@ final class MoveDriver {
             return row;
         }
 
-        /** Tries the present epoch and a fresh one in turn. */
+        /** Catches a member up, alternating between the current epoch and a fresh one. */
         CompletableFuture<CatchUpResult> catchUp(NodeId member, int orders) {
             FsException.require(
                     orders < CATCH_UP_ORDERS_MAX, Errno.EAGAIN, "the epoch changes all the time");
@@ -399,8 +412,8 @@ final class MoveDriver {
         }
 
         /**
-         * Only a majority is sealed. The catch-up goes on after its slice, until a mount ends the
-         * epoch.
+         * Runs a catch-up in a fresh epoch, in which only a majority is sealed. After its time
+         * slice the catch-up continues until a mount ends the epoch.
          */
         private CompletableFuture<MoveChunkReply> orderInFreshEpoch(ChunkRow row, NodeId member) {
             var open = Reseal.open(row.replicas(), reseal.repairer());
@@ -475,7 +488,8 @@ final class MoveDriver {
                 return false;
             }
             if (results.contains(CatchUpResult.NEEDS_SEAL)) {
-                // Programs would wait for a slow disk. A mount that needs it seals it.
+                // A seal would make applications wait for a slow disk. A mount that needs the
+                // replica seals it.
                 ChunkRow row = row();
                 boolean busy =
                         row.lastWriter() != 0
@@ -489,8 +503,8 @@ final class MoveDriver {
     }
 
     /**
-     * Brings the damaged sectors of a replica back from the other replicas. Answers how many have
-     * no good copy.
+     * Restores the damaged sectors of a replica from the other replicas. Completes with the number
+     * of sectors that have no intact copy.
      */
     CompletableFuture<Long> repairSectors(ChunkRow row, NodeId node) {
         return order(row, node, copying(0))
@@ -505,11 +519,14 @@ final class MoveDriver {
                         executor);
     }
 
-    /** Draws a fresh epoch for a seal. Requests for the chunk wait until the work is done. */
+    /**
+     * Allocates a fresh epoch for a seal and runs the work. Requests for the chunk wait until the
+     * work is done.
+     */
     private <T> CompletableFuture<T> whileClosed(
             ChunkRow before, Reseal reseal, Function<ChunkRow, CompletableFuture<T>> work) {
         ChunkRow row = log.read(tables -> tables.chunk(before.id()));
-        // A rescue may rest on the row's digest, and must not follow another one.
+        // A rescue may rely on the row's digest, so it must not follow another rescue.
         if (row == null
                 || !row.replicas().equals(before.replicas())
                 || (reseal.rescues()
@@ -534,8 +551,8 @@ final class MoveDriver {
                         reseal,
                         links.subject());
         CompletableFuture<Digest> digest = links.seal(complete(plan, fresh));
-        // A source may have lost sectors that a leaving replica has. A small order waits behind no
-        // large copy.
+        // A source may have lost sectors that a leaving replica has. The request is marked small
+        // so that it does not queue behind a large copy.
         var repair = MoveChunkRequest.newBuilder().setSmall(true).setRepairSectors(true);
         CompletableFuture<MoveChunkReply> sealed =
                 digest.thenComposeAsync(
@@ -571,7 +588,10 @@ final class MoveDriver {
                 executor);
     }
 
-    /** A drain or a removal has not counted the chunks that were still on their way to the node. */
+    /**
+     * Throws if a new member has been drained or removed, because that decision did not count
+     * chunks still being copied to the node.
+     */
     private void requireWanted(ReplicaSet before, ReplicaSet after) {
         for (NodeId node : after.nodes()) {
             FsException.require(
@@ -581,7 +601,7 @@ final class MoveDriver {
         }
     }
 
-    /** Orders the leaving nodes to delete their replicas, unless the repairer lacks sectors. */
+    /** Instructs the leaving nodes to delete their replicas, unless the repairer lacks sectors. */
     private void onCommitted(
             ReplicaSet before, ChunkRow row, NodeId repairer, MoveChunkReply reply) {
         if (!reply.getUnanswered()) {
@@ -594,7 +614,9 @@ final class MoveDriver {
         }
     }
 
-    /** Orders nodes outside of the set to delete their replicas, when the set is on record. */
+    /**
+     * Instructs nodes outside the set to delete their replicas, once the set is durable in the log.
+     */
     void giveAway(ChunkRow row, Collection<NodeId> holders) {
         var _ =
                 log.syncRead()
@@ -612,8 +634,8 @@ final class MoveDriver {
     }
 
     /**
-     * Orders the old node to delete its replica. A node that does not hear this gets the same order
-     * for its next report.
+     * Instructs the old node to delete its replica. A node that misses this gets the same
+     * instruction in response to its next chunk report.
      */
     private void giveAway(ChunkId chunk, NodeId out, long epoch) {
         if (nodes.isAlive(out, clock.nanoTime())) {
@@ -642,9 +664,9 @@ final class MoveDriver {
     }
 
     /**
-     * Orders a node to copy the chunk, or a member to repair its sectors.
+     * Instructs a node to copy the chunk, or a member to repair its sectors.
      *
-     * @param order with the fields that do not follow from the row
+     * @param order the request, with the fields that are not derived from the row
      */
     private CompletableFuture<MoveChunkReply> order(
             ChunkRow row, NodeId target, MoveChunkRequest.Builder order) {
@@ -654,7 +676,7 @@ final class MoveDriver {
     }
 
     /**
-     * @param order makes the order from the subject of the target's certificate
+     * @param order builds the request from the subject of the target's certificate
      */
     private CompletableFuture<MoveChunkReply> send(
             ChunkRow row,
@@ -680,7 +702,7 @@ final class MoveDriver {
     }
 
     /**
-     * @param reseal null for an order to a node
+     * @param reseal the planned seal, or null for a request to a node
      */
     private MoveChunkRequest.Builder withReplicas(
             MoveChunkRequest.Builder order,
@@ -710,10 +732,11 @@ final class MoveDriver {
         return order;
     }
 
-    /** The chunk as the capabilities of an order show it to its members. */
+    /** The chunk as the capabilities in a request present it to its members. */
     private static ChunkRow asSeen(ChunkRow row, @Nullable Reseal reseal) {
         if (reseal == null) {
-            // Any node can cause an order to copy. Requests of epoch 0 can change no replica.
+            // Any node can trigger a copy request, so use epoch 0, in which no replica can be
+            // changed.
             return row.withEpoch(0);
         }
         // No store is non-voting for a set of the fresh epoch.

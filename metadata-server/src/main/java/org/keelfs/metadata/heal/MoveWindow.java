@@ -12,23 +12,23 @@ import org.keelfs.model.SectorRun;
 import org.keelfs.wire.MessageLimits;
 
 /**
- * The orders that are in flight, and how many moves may begin. Pure.
+ * Tracks the healing operations in flight, and limits how many moves may start. Pure.
  *
- * <p>The rows do not tell the size of a chunk. So each move begins as one of many small ones. These
- * begin in batches, and share frames and syncs. A chunk that its new node finds large waits here
- * for one of a few places.
+ * <p>The rows do not record the size of a chunk, so every move starts as a small one. Many small
+ * moves may run at once; they start in batches and share frames and syncs. A chunk that its new
+ * node finds to be large waits here for one of the few slots for large moves.
  */
 final class MoveWindow {
-    /** Large moves for each living node: one copies while another changes its set. */
+    /** Large moves for each live node: one copies while another changes its set. */
     private static final int LARGE_PER_NODE = 2;
 
-    /** Small moves for each living node. More would only make each change of a set last longer. */
+    /** Small moves for each live node. More would only make each change of a set take longer. */
     private static final int SMALL_PER_NODE = 64;
 
-    /** Disks get equally full without haste: with this part of the small moves. */
+    /** Rebalancing of disk usage is not urgent, so its limit of small moves is divided by this. */
     private static final int FILL_DIVISOR = 4;
 
-    /** A batch begins when this part of the places for small moves is free. */
+    /** A batch starts when the free slots for small moves reach their limit divided by this. */
     private static final int BATCH_DIVISOR = 4;
 
     private static final long SMALL_BYTES_MAX =
@@ -39,16 +39,22 @@ final class MoveWindow {
 
     private final LongSupplier lastEpoch;
 
-    /** Like {@link #others}, with the last epoch at the begin of each order. */
+    /**
+     * The small moves in flight, each with the last epoch at the time it started, as in {@link
+     * #others}.
+     */
     private final Map<ChunkId, Long> small = new HashMap<>();
 
-    /** Large moves, repairs, and the orders of administrators. */
+    /** The large moves, repairs and administrators' requests in flight. */
     private final Map<ChunkId, Long> others = new HashMap<>();
 
-    /** The next attempts of failed orders, the earliest first. */
+    /** The retry times of failed operations, earliest first. */
     private final SequencedMap<ChunkId, Long> retryNs = new LinkedHashMap<>();
 
-    /** Large chunks that wait, the oldest first. True: the move only evens out the disks. */
+    /**
+     * Large chunks waiting for a slot, oldest first. The value is true if the move only rebalances
+     * disk usage.
+     */
     private final SequencedMap<ChunkId, Boolean> waiting = new LinkedHashMap<>();
 
     private int nodes;
@@ -58,18 +64,18 @@ final class MoveWindow {
         this.lastEpoch = lastEpoch;
     }
 
-    /** Sets the number of living nodes, and the rate limit of each. */
+    /** Sets the number of live nodes, and the rate limit of each. */
     void resize(int livingNodes, long newBytesPerSecond) {
         nodes = livingNodes;
         bytesPerSecond = newBytesPerSecond;
     }
 
-    /** Whether an order for the chunk is in flight. */
+    /** Whether an operation on the chunk is in flight. */
     boolean contains(ChunkId chunk) {
         return small.containsKey(chunk) || others.containsKey(chunk);
     }
 
-    /** Orders in flight. */
+    /** Number of operations in flight. */
     int size() {
         return small.size() + others.size();
     }
@@ -84,7 +90,7 @@ final class MoveWindow {
         retryNs.remove(chunk);
     }
 
-    /** The chunk's order has ended without success. */
+    /** Records that the chunk's operation failed, which delays its next attempt. */
     void onFailed(ChunkId chunk, long nowNs) {
         retryNs.putLast(chunk, nowNs + RETRY_NS);
     }
@@ -96,12 +102,12 @@ final class MoveWindow {
         }
     }
 
-    /** Whether an order for the chunk is in flight, or has just failed. */
+    /** Whether an operation on the chunk is in flight, or has just failed. */
     boolean isBusy(ChunkId chunk) {
         return contains(chunk) || retryNs.containsKey(chunk);
     }
 
-    /** The number of such chunks. */
+    /** The number of chunks for which {@link #isBusy} holds. */
     int busyCount() {
         return size() + retryNs.size();
     }
@@ -117,12 +123,15 @@ final class MoveWindow {
         waiting.put(chunk, fills);
     }
 
-    /** Whether the chunk is large, and waits for its place. */
+    /** Whether the chunk is large and is waiting for a slot. */
     boolean waits(ChunkId chunk) {
         return waiting.containsKey(chunk);
     }
 
-    /** Other chunks may be more urgent now. The next walk finds these again. */
+    /**
+     * Drops the waiting chunks, because others may be more urgent now. The next scan finds them
+     * again.
+     */
     void forgetWaiting() {
         waiting.clear();
     }
@@ -133,7 +142,7 @@ final class MoveWindow {
                 && waiting.size() < LARGE_PER_NODE * nodes;
     }
 
-    /** Whether so many places are free that a batch should begin before the next tick. */
+    /** Whether enough slots are free that a batch should start before the next tick. */
     boolean wantsBatch() {
         return small.size() <= smallMax() - smallMax() / BATCH_DIVISOR;
     }
@@ -145,9 +154,10 @@ final class MoveWindow {
     }
 
     /**
-     * Takes the large chunk whose move may begin now, or returns null.
+     * Takes the large chunk whose move may start now, or returns null.
      *
-     * @param quiet allows only so few moves that the queues stay short in which programs wait
+     * @param quiet whether to allow only so few moves that the queues in which applications wait
+     *     stay short
      */
     @Nullable ChunkId takeLarge(boolean quiet) {
         var first = waiting.firstEntry();

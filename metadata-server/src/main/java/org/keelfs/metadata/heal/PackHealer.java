@@ -30,23 +30,26 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The part of {@link Healer} for packs. One order serves loss, damage, drain and balance: a node
- * rebuilds a fragment under a new id. The old fragment stays until the swap is synced. Confined to
- * the service's executor.
+ * The part of {@link Healer} for erasure-coded chunks (packs). Loss, damage, draining and
+ * rebalancing are all handled by the same operation, in which a node rebuilds a fragment under a
+ * new id. The old fragment stays until the swap is synced. Confined to the service's executor.
  */
 public final class PackHealer {
     private static final Logger LOG = LoggerFactory.getLogger(PackHealer.class);
 
-    /** Packs of one tick that are looked at again to begin their rebuild. */
+    /** Maximum packs that one tick re-examines in order to start their rebuild. */
     private static final int TRIES = 64;
 
-    /** Pause after the first failure. It doubles: each attempt may read a whole pack. */
+    /**
+     * Delay after the first failure. It doubles with each failure, because every attempt may read a
+     * whole pack.
+     */
     private static final long RETRY_NS = 2_000_000_000L;
 
     /** The longest pause is 4 minutes. */
     private static final int DOUBLINGS_MAX = 7;
 
-    /** After so many failures in a row the status names the reason. */
+    /** After this many consecutive failures, the status shows the reason. */
     private static final int FAILURES_TOLD = 3;
 
     private record FailedRebuild(int count, long retryNs, String why) {}
@@ -121,7 +124,10 @@ public final class PackHealer {
         }
     }
 
-    /** The present walk may be past the packs that have changed. */
+    /**
+     * Schedules another scan, because the current one may already have passed the packs that
+     * changed.
+     */
     void lookAgain() {
 
         round.onNodesChanged();
@@ -196,7 +202,7 @@ public final class PackHealer {
         int living = nodes.living(nowNs).size();
         var wish = round.first();
         for (int tried = 0; tried < TRIES && wish != null; tried++) {
-            // Disks get equally full without haste.
+            // Rebalancing of disk usage is not urgent, so it gets half the concurrency.
             if (rebuilding.size()
                     >= (wish.urgency() >= MoveChooser.FILL ? (living + 1) / 2 : living)) {
                 break;
@@ -247,8 +253,9 @@ public final class PackHealer {
     }
 
     /**
-     * Rebuilds a bad fragment because an administrator asks for it, also while healing is paused.
-     * Answers its bytes. Fails with EAGAIN while a fragment of the pack is being rebuilt.
+     * Rebuilds a bad fragment at an administrator's request, even while healing is paused.
+     * Completes with its size in bytes. Fails with EAGAIN while a fragment of the pack is being
+     * rebuilt.
      */
     public CompletableFuture<Long> rebuild(long id, int index) {
         PackRow pack = context.log().read(tables -> tables.packs().pack(id));

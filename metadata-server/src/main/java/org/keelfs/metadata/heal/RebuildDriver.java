@@ -27,11 +27,11 @@ import org.keelfs.wire.proto.RebuildProto.RebuildReply;
 import org.keelfs.wire.proto.RebuildProto.RebuildRequest;
 
 /**
- * Orders a storage node to rebuild a fragment, and records the swap. Confined to the service's
- * executor.
+ * Instructs a storage node to rebuild a fragment of an erasure-coded chunk (pack), and records the
+ * swap of the old fragment for the new one. Confined to the service's executor.
  */
 final class RebuildDriver {
-    /** The sources of one fragment at the lowest rate. */
+    /** Timeout of a rebuild, long enough to read the sources of one fragment at the lowest rate. */
     private static final long TIMEOUT_MS = 600_000;
 
     private final ServiceContext context;
@@ -61,7 +61,7 @@ final class RebuildDriver {
         return swaps.isPending(id);
     }
 
-    /** Answers the bytes of the new fragment, when the swap is synced. */
+    /** Completes with the size of the new fragment in bytes, once the swap is synced. */
     CompletableFuture<Long> rebuild(PackRow pack, int index, NodeId target, long bytesPerSecond) {
         return context.log()
                 .submitSynced(new DrawIdsTransaction(1))
@@ -125,7 +125,7 @@ final class RebuildDriver {
         if (!reply.getRefused().isEmpty()) {
             throw new FsException(Errno.EIO, "%.200s".formatted(reply.getRefused()));
         }
-        // A drain may have found the node empty meanwhile.
+        // A drain may have found the node empty during the rebuild.
         FsException.require(
                 !nodes.isGivenUp(swap.fresh().node()),
                 Errno.EAGAIN,
@@ -136,7 +136,10 @@ final class RebuildDriver {
                 .thenApply(_ -> reply.getBytes());
     }
 
-    /** If the last record fails, the node's report finds the new fragment. */
+    /**
+     * Finishes a swap, and discards the new fragment if it failed. If that record fails too, the
+     * node's chunk report reveals the fragment.
+     */
     private void end(FragmentSwap swap, boolean swapped) {
         swaps.end(swap);
         if (swapped) {

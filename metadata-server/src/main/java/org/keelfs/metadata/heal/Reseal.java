@@ -5,15 +5,15 @@ import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 
 /**
- * A seal of a chunk that changes its replicas.
+ * The plan for a seal that changes or repairs a chunk's replicas.
  *
  * @param repairer the node that repairs its damaged sectors after the seal
- * @param voters replicas that decide about the contents
+ * @param voters replicas that determine the contents
  * @param to the replica set from now on
  * @param whole members that have to be sealed, beyond a majority
- * @param rescues whether the voters decide alone, although they are non-voting or no majority
- * @param overwrites whether the other members get all sectors of the voters, whatever their
- *     timestamps are
+ * @param rescues whether the voters decide alone, although they are non-voting or not a majority
+ * @param overwrites whether the other members get all sectors of the voters, regardless of their
+ *     timestamps
  */
 public record Reseal(
         NodeId repairer,
@@ -22,7 +22,7 @@ public record Reseal(
         List<NodeId> whole,
         boolean rescues,
         boolean overwrites) {
-    /** A seal that goes by timestamps. */
+    /** Creates a seal that compares sectors by timestamp. */
     public Reseal(
             NodeId repairer,
             List<NodeId> voters,
@@ -32,12 +32,15 @@ public record Reseal(
         this(repairer, voters, to, whole, rescues, false);
     }
 
-    /** All members get the bytes of these. With all members as sources, only their epoch ends. */
+    /**
+     * Creates a seal that gives all members the data of the sources. If all members are sources, it
+     * only ends their epoch.
+     */
     public static Reseal overwrite(ReplicaSet set, List<NodeId> sources) {
         return new Reseal(sources.getFirst(), sources, set, set.nodes(), true, true);
     }
 
-    /** All replicas vote, and one of them gets another node. */
+    /** Creates a seal in which all replicas vote, and one of them moves to another node. */
     static Reseal move(ReplicaSet from, NodeId out, NodeId target) {
         var to = from.nodes().stream().map(node -> node.equals(out) ? target : node).toList();
         return new Reseal(target, from.nodes(), new ReplicaSet(to), List.of(), false);
@@ -67,8 +70,8 @@ public record Reseal(
     }
 
     /**
-     * This seal with the nodes that join named as whole, which gives it the time to carry a whole
-     * chunk.
+     * Returns a copy of this seal with the joining nodes added to {@code whole}, which gives it
+     * enough time to transfer a whole chunk.
      */
     Reseal carryingAll(ReplicaSet from) {
         List<NodeId> all =
@@ -78,7 +81,7 @@ public record Reseal(
         return new Reseal(repairer, voters, to, all, rescues, overwrites);
     }
 
-    /** The same seal, which does not wait for this member. */
+    /** Returns a copy of this seal that does not wait for the given member. */
     Reseal without(NodeId member) {
         return new Reseal(
                 repairer,

@@ -15,11 +15,14 @@ import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeRow;
 
 /**
- * The chunks of one volume that had another number of replicas than the volume, in one state of the
- * tables. Used by one thread at a time.
+ * The result of one scan for the chunks of a volume whose replica count differs from the volume's
+ * setting, taken from one state of the tables. Used by one thread at a time.
  */
 public final class ResizePass {
-    /** For all volumes: some megabytes, and minutes of moves. The next pass finds the others. */
+    /**
+     * Maximum chunks listed for all volumes together, which is a few megabytes and minutes of
+     * moves. The next pass finds the others.
+     */
     private static final int LISTED_MAX = 1 << 17;
 
     final VolumeRow volume;
@@ -27,7 +30,7 @@ public final class ResizePass {
     long chunks;
     long left;
 
-    /** Why the last chunk that was tried in vain has not changed. */
+    /** Why the last unsuccessful attempt did not change its chunk. */
     String obstacle = "";
 
     private ResizePass(VolumeRow volume) {
@@ -35,9 +38,10 @@ public final class ResizePass {
     }
 
     /**
-     * Walks these volumes. The result is sorted by their ids.
+     * Scans the selected volumes. The result is sorted by volume id.
      *
-     * @param living chunks without a majority among these take no place from the others
+     * @param living the live nodes; chunks without a majority among them do not displace other
+     *     chunks from the list
      */
     public static Map<Integer, ResizePass> run(
             Tables tables, Predicate<VolumeRow> which, Set<NodeId> living, Runnable onProgress) {
@@ -75,7 +79,7 @@ public final class ResizePass {
         }
     }
 
-    /** The positions with such a chunk. */
+    /** The number of file positions whose chunk has the wrong replica count. */
     public long left() {
         return left;
     }

@@ -27,9 +27,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Finds the chunks that have to gain or lose replicas, for the {@link Healer}. A resize ends when a
- * pass finds none, and no change is under way. A new leader begins again. Confined to the service's
- * executor.
+ * Finds the chunks that have to gain or lose replicas after a volume's replica count was changed,
+ * and supplies them to the {@link Healer}. A resize ends when a pass finds none and no change is in
+ * progress. A new leader starts over. Confined to the service's executor.
  */
 public final class Resizes {
     private static final Logger LOG = LoggerFactory.getLogger(Resizes.class);
@@ -39,7 +39,7 @@ public final class Resizes {
     /** Passes take a fifth of one thread at most. */
     private static final int PAUSE_FACTOR = 5;
 
-    /** The status has no room for more. */
+    /** Maximum number of obstacles that fit into the status message. */
     private static final int OBSTACLES_MAX = 20;
 
     private final ServiceContext context;
@@ -53,7 +53,7 @@ public final class Resizes {
     private long dueNs;
     private boolean isWalking;
 
-    /** Refused if the number has changed since the pass. */
+    /** Ends a resize, unless the replica count has changed since the pass. */
     private record EndResizeTransaction(VolumeRow walked) implements Transaction<Boolean> {
         @Override
         public Boolean apply(Tables tables) {
@@ -184,7 +184,7 @@ public final class Resizes {
     }
 
     /**
-     * @param obstacle empty: the chunk has its new number
+     * @param obstacle why the attempt failed, or empty if the chunk now has its new replica count
      */
     void onTried(ChunkId chunk, String obstacle) {
         if (taken.get(chunk) instanceof ResizePass pass) {

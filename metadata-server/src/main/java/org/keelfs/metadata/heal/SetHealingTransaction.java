@@ -6,10 +6,10 @@ import org.keelfs.schema.Tables;
 import org.keelfs.wire.proto.MetadataProto.HealRequest;
 
 /**
- * An administrator pauses healing, lets it go on, or limits it. The result is the limit in effect:
- * bytes per second for each node that copies, or 0 while healing is paused.
+ * Pauses, resumes or rate-limits healing at an administrator's request. The result is the limit in
+ * effect: bytes per second for each node that copies, or 0 while healing is paused.
  *
- * @param bytesPerSecond the new limit; 0: it stays
+ * @param bytesPerSecond the new limit, or 0 to keep the current one
  * @param configured the limit until an administrator sets one
  */
 public record SetHealingTransaction(

@@ -5,7 +5,10 @@ import org.keelfs.metadata.layout.rules.FragmentSwaps;
 import org.keelfs.metadata.log.Transaction;
 import org.keelfs.schema.Tables;
 
-/** {@link FragmentSwaps#commit}. Answers the id of the pack. */
+/**
+ * Replaces a fragment with its rebuilt copy through {@link FragmentSwaps#commit}. Returns the id of
+ * the erasure-coded chunk (pack).
+ */
 public record SwapFragmentTransaction(FragmentSwaps rules, FragmentSwap swap, byte[] sha256)
         implements Transaction<Long> {
     @Override

@@ -11,12 +11,12 @@ import org.keelfs.schema.InvitationRow;
 import org.keelfs.schema.Tables;
 
 /**
- * Uses an invitation up, and records the certificates of its host, all or nothing. EAGAIN when the
- * invitation or a name was taken while the certificates were signed.
+ * Atomically consumes an invitation and records the certificates of its host. Fails with EAGAIN if
+ * the invitation or a name was taken while the certificates were being signed.
  *
  * @param used the invitation with the request and the reply
  * @param issued certificates with new names
- * @param hosts the rights of a limited client
+ * @param hosts the permissions of an unprivileged client
  */
 record AdmitTransaction(
         InvitationRow used,

@@ -15,13 +15,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Finds the certificates that commands or renewals have written to the directory of the authority.
- * They must become rows, because another server may lead. Thread-safe.
+ * Finds the certificates that commands or renewals have written to the CA directory of this server.
+ * They must be recorded in the database, because another server may be the leader. Thread-safe.
  */
 public final class AuthorityDirectory {
     private static final Logger LOG = LoggerFactory.getLogger(AuthorityDirectory.class);
 
-    /** Makes rows of certificates. */
+    /** Records certificates in the database. */
     @FunctionalInterface
     public interface Recorder {
         /** Returns when the rows are committed. */
@@ -30,7 +30,7 @@ public final class AuthorityDirectory {
 
     private final CertificateAuthority authority;
 
-    /** By name: the time of the file that was passed last. */
+    /** For each name, the modification time of the file that was last passed to the recorder. */
     private final Map<String, FileTime> passed = new HashMap<>();
 
     public AuthorityDirectory(CertificateAuthority authority) {
@@ -69,7 +69,8 @@ public final class AuthorityDirectory {
             if (certificate == null) {
                 return null;
             }
-            // The row of a certificate from a wrong clock would outrank all that follow it.
+            // Skip a certificate dated in the future by a wrong clock, because its row would
+            // supersede all later ones.
             if (certificate.getNotBefore().toInstant().isAfter(Instant.now())) {
                 times.remove(name);
                 return null;

@@ -51,7 +51,10 @@ import org.keelfs.wire.proto.MetadataProto.RevokeRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Answers calls about certificates. Confined to the service's executor. */
+/**
+ * Handles the calls that create invitations and that renew, record, list and revoke certificates.
+ * Confined to the service's executor.
+ */
 public final class CertificateService {
     private static final Logger LOG = LoggerFactory.getLogger(CertificateService.class);
 
@@ -71,8 +74,9 @@ public final class CertificateService {
     private final Consumer<Map<String, Long>> refuse;
 
     /**
-     * @param signing runs tasks that use the authority's key and write files
-     * @param refuse ends connections of revoked certificates; gets all of them each time
+     * @param signing runs tasks that use the CA key and write files
+     * @param refuse closes the connections of revoked certificates; receives all revocations each
+     *     time
      */
     public CertificateService(
             ServiceContext context,
@@ -105,7 +109,7 @@ public final class CertificateService {
                         .collect(Collectors.toMap(RevocationRow::name, RevocationRow::untilMs)));
     }
 
-    /** Makes rows of the certificates that are new in the authority's directory. */
+    /** Records the certificates that are new in the CA directory. */
     public CompletableFuture<Void> recordNew() {
         return CompletableFuture.runAsync(
                 () -> {
@@ -118,7 +122,7 @@ public final class CertificateService {
                 signing);
     }
 
-    /** Adds the calls that this service answers. */
+    /** Registers the calls that this service handles. */
     public void addTo(RpcRoutes routes) {
         routes.add(Rpcs.INVITE, this::invite);
         routes.add(
@@ -159,7 +163,7 @@ public final class CertificateService {
                 });
     }
 
-    /** Opens an invitation. It ends when the certificate of the inviter is revoked. */
+    /** Creates an invitation. It becomes invalid if the inviter's certificate is revoked. */
     private void invite(RpcRequest rpc, InviteRequest request) {
         List<MetadataMember> members = group.view().getMembersList();
         List<MetadataMember> open =
@@ -280,7 +284,10 @@ public final class CertificateService {
         return new RevokeTransaction(name, Math.clamp(last.getIssuedMs(), nowMs, latestMs));
     }
 
-    /** A session without a connection knows only this hash of its holder. */
+    /**
+     * Returns the subject hashes that a name may have, because a disconnected session knows only
+     * this hash of its holder.
+     */
     private static Set<ByteString> subjectsOf(Tables tables, String name) {
         var accounts = new HashSet<>(Set.of(""));
         if (tables.authority().certificate(name) instanceof CertificateRow row) {

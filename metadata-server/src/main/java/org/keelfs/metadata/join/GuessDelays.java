@@ -6,12 +6,12 @@ import org.keelfs.base.BoundedMap;
 import org.keelfs.base.TokenBuckets;
 
 /**
- * Slows down the guessing of passwords. A delay holds for one name and one address, so a stranger
- * cannot lock a user out from elsewhere. An address also has a limit over all names. Known and
- * unknown names are treated alike. Thread-safe.
+ * Throttles password guessing. A delay applies to one pair of user name and address, so that an
+ * attacker cannot lock a user out from elsewhere. An address also has a limit across all names.
+ * Known and unknown names are treated alike. Thread-safe.
  */
 final class GuessDelays {
-    /** Typing errors cost nothing. */
+    /** Attempts allowed without a delay, so that typing errors cost nothing. */
     private static final int FREE_ATTEMPTS = 3;
 
     private static final long FIRST_DELAY_MS = 1_000;
@@ -19,7 +19,7 @@ final class GuessDelays {
     /** The delay doubles up to 64 s: about 1,350 guesses a day. */
     private static final int DOUBLINGS_MAX = 6;
 
-    /** About 5 MB. So many other attempts make the server forget a delay. */
+    /** About 5 MB. The server forgets a delay after this many other attempts. */
     private static final int ENTRIES_MAX = 20_000;
 
     /**
@@ -67,7 +67,10 @@ final class GuessDelays {
         addresses.take(keyOf("", address), 1, nowMs * 1_000_000);
     }
 
-    /** One host has a whole /64 of IPv6: the first four groups of an address. */
+    /**
+     * Builds the key from the first four groups of an IPv6 address, because one host has a whole
+     * /64.
+     */
     private static String keyOf(String user, String address) {
         return address.replaceFirst("^(([0-9a-f]+:){4}).*", "$1") + " " + user;
     }

@@ -11,13 +11,13 @@ import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.wire.proto.MetadataProto.InviteRequest;
 
 /**
- * Opens an invitation, and deletes those whose time is over. A repetition changes nothing, so it
- * cannot open a used invitation again.
+ * Creates an invitation, and deletes expired ones. Repeating the transaction changes nothing, so it
+ * cannot reopen a used invitation.
  *
  * @param nowMs milliseconds since 1970
  */
 record InviteTransaction(InvitationRow invitation, long nowMs) implements Transaction<Boolean> {
-    /** Each takes up to 9 kB, usually 300 bytes. */
+    /** Maximum number of open invitations. Each takes up to 9 kB, usually 300 bytes. */
     static final int OPEN_MAX = 2_000;
 
     /** The command for the request of an administrator. */

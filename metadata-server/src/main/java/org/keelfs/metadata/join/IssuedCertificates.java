@@ -39,11 +39,15 @@ import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
 
 /**
- * The rows of issued certificates during one term, for threads that may wait. Thread-safe. A method
- * throws an {@link RpcException} when the term has ended or the log does not commit.
+ * Blocking access to the rows of issued certificates during one term, for threads outside the
+ * service's executor. It also signs renewals. Thread-safe. A method throws an {@link RpcException}
+ * when the term has ended or the log does not commit.
  */
 public final class IssuedCertificates {
-    /** The executor of a term that has ended runs no task. A leader steps down sooner. */
+    /**
+     * Timeout for a task, needed because the executor of a term that has ended runs no tasks. A
+     * leader steps down in less time than this.
+     */
     private static final long WAIT_SECONDS = 8;
 
     private final ServiceContext context;
@@ -51,7 +55,7 @@ public final class IssuedCertificates {
     private final @Nullable AuthorityDirectory directory;
 
     /**
-     * @param authority null: this server has none
+     * @param authority the CA, or null if this server has none
      */
     public IssuedCertificates(ServiceContext context, @Nullable CertificateAuthority authority) {
         this.context = context;
@@ -91,9 +95,10 @@ public final class IssuedCertificates {
     }
 
     /**
-     * The holder of a certificate that a host wants to have renewed. The thief of an earlier
-     * authority can sign anything, so such a certificate only names a row and a key. It is renewed
-     * only if these belong to a storage node, and nothing else is taken from it.
+     * Returns the holder of a certificate that a host wants to have renewed. Someone who stole the
+     * key of an earlier CA can sign anything, so a certificate from that CA serves only to name a
+     * row and a key. It is renewed only if these belong to a storage node, and nothing else is
+     * taken from it.
      *
      * <p>A node that joined after the restored backup has no row. It keeps its name, which gives it
      * no more than the invitation would give a new node.
@@ -165,7 +170,7 @@ public final class IssuedCertificates {
                 .collect(Collectors.toMap(RevocationRow::name, RevocationRow::untilMs));
     }
 
-    /** Returns the answer when the command is committed. */
+    /** Commits a transaction, and returns its result. */
     <T> T commit(Transaction<T> command) {
         return await(
                 CompletableFuture.completedFuture(command)

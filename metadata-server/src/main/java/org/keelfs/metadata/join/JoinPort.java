@@ -18,8 +18,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The port at which hosts without a certificate join, and people log in. Every metadata server has
- * it open, and names the leader. Thread-safe.
+ * The port at which hosts without a certificate join and users log in. Every metadata server
+ * listens on it, and tells callers which server is the leader. Thread-safe.
  */
 public final class JoinPort implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(JoinPort.class);
@@ -63,7 +63,8 @@ public final class JoinPort implements AutoCloseable {
         String from = visit.socket().getInetAddress().getHostAddress();
         try (var connection = JoinConnection.accept(visit.socket(), identity.get())) {
             JoinRequest request = connection.receive(JoinRequest.parser());
-            // The answer uses the invitation up, so the connection must last until it is sent.
+            // Replying consumes the invitation, so the connection must stay open until the reply
+            // is sent.
             if (visit.keep()) {
                 connection.send(answer(request, from));
             }

@@ -37,13 +37,13 @@ import org.slf4j.LoggerFactory;
 public final class JoinService {
     private static final Logger LOG = LoggerFactory.getLogger(JoinService.class);
 
-    /** Anybody can cause a refusal. */
+    /** Throttled, because anybody can cause a refusal. */
     private static final ThrottledLog LIMITED = new ThrottledLog(LOG::warn);
 
     /** The longest name of a host. Its certificates have longer names. */
     private static final int HOST_CHARS_MAX = 48;
 
-    /** A host whose answer was lost may repeat its request for this long. */
+    /** A host whose reply was lost may repeat its request for this long. */
     private static final long REPEAT_MS = TimeUnit.MINUTES.toMillis(10);
 
     private static final String UNKNOWN =
@@ -56,7 +56,8 @@ public final class JoinService {
     private final ServerSecrets alerts;
 
     /**
-     * @param ready whether the tables are known to be no older copy; runs on the service's executor
+     * @param ready whether the database is known not to be an outdated copy; runs on the service's
+     *     executor
      * @param revoked whether the certificate of this holder is revoked
      * @param alerts the settings for new metadata servers
      */
@@ -74,7 +75,7 @@ public final class JoinService {
     }
 
     /**
-     * Issues the certificates that a host asks for, one host at a time. No certificate leaves
+     * Issues the certificates that a host requests, one host at a time. No certificate is sent
      * before its name and the use of the token are committed. A host that is refused may try again
      * with the same token.
      *
@@ -206,7 +207,7 @@ public final class JoinService {
         }
     }
 
-    /** The rights of an invited client. EINVAL unless they are usable. */
+    /** The permissions of an invited client. Throws EINVAL unless they are usable. */
     static SessionRights rightsOf(InviteRequest invitation) {
         SessionRights rights = RightsCodec.decode(invitation.getRights());
         return ChangePeopleTransaction.hostRights(rights.role(), rights.uids(), rights.gids());
@@ -251,7 +252,8 @@ public final class JoinService {
         }
 
         /**
-         * The certificate of a limited host names its row, so the loss of the row gives no right.
+         * Issues a client certificate. That of an unprivileged host names its row, so that losing
+         * the row does not grant any permission.
          */
         private ByteString certifyClient(String host, InviteRequest invitation, ByteString key)
                 throws IOException {
@@ -294,7 +296,10 @@ public final class JoinService {
             return issued.read(tables -> new KnownCertificates(tables, List.of()).has(name));
         }
 
-        /** A restored database learns the names again from these files. */
+        /**
+         * Saves the new certificates as files, from which a restored database learns the names
+         * again.
+         */
         void keepCopies() {
             try {
                 for (X509Certificate each :

@@ -48,7 +48,7 @@ final class KnownCertificates {
                 .build();
     }
 
-    /** The next certificates after a name, as many as one answer takes. */
+    /** The next certificates after a name, as many as fit into one reply. */
     List<CertificateStatus> after(String name) {
         var names = new TreeSet<>(inUse.keySet());
         names.addAll(revokedUntilMs.keySet());

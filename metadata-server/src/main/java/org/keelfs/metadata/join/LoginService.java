@@ -19,8 +19,8 @@ import org.keelfs.wire.proto.MetadataProto.JoinRequest;
 import org.keelfs.wire.proto.MetadataProto.LoginRequest;
 
 /**
- * Gives people their certificates and wallets, during one term. Every request needs the proof of
- * the password or of the token: a stolen certificate changes nothing here. Thread-safe.
+ * Logs users in and gives them their certificates and wallets, during one term. Every request needs
+ * proof of the password or of the token, so a stolen certificate is of no use here. Thread-safe.
  */
 public final class LoginService {
     private static final int PROOF_BYTES = 32;
@@ -33,7 +33,8 @@ public final class LoginService {
     private final GuessDelays delays = new GuessDelays();
 
     /**
-     * @param ready whether the tables are known to be no older copy; runs on the service's executor
+     * @param ready whether the database is known not to be an outdated copy; runs on the service's
+     *     executor
      * @param refuseRevoked puts the revocations of the tables into effect
      */
     public LoginService(
@@ -65,7 +66,7 @@ public final class LoginService {
             Runnable record =
                     () -> audit.onEvent(who, "login", purpose(request) + " from " + from, null);
             if (!request.getLogin().getNewProof().isEmpty()) {
-                // The change holds also if the certificate is refused.
+                // Record now, because the change takes effect even if the certificate is refused.
                 record.run();
                 return admit(request, user).toBuilder()
                         .setEndedLogins(request.getLogin().getEndsLogins())
@@ -93,8 +94,8 @@ public final class LoginService {
     }
 
     /**
-     * Returns the stored hash that the request has a proof of. A repeated change of the password
-     * has the new proof.
+     * Verifies the request's proof, and returns the stored hash that it matches. In a retried
+     * password change, it is the new proof that matches.
      */
     private byte[] checkedHash(JoinRequest request, String from) {
         LoginRequest login = request.getLogin();
@@ -107,7 +108,8 @@ public final class LoginService {
                             .formatted(Math.ceilDiv(waitMs, 1_000)));
         }
         byte[] stored = row == null ? new byte[PROOF_BYTES] : row.proofHash();
-        // Any other request with two proofs would be two guesses.
+        // Accept the new proof only in a retry, because any other request with two proofs would be
+        // two guesses.
         boolean repeated =
                 row != null && login.getNewWallet().equals(ByteString.copyFrom(row.wallet()));
         boolean right =

@@ -5,7 +5,7 @@ import org.keelfs.metadata.log.Transaction;
 import org.keelfs.schema.CertificateRow;
 import org.keelfs.schema.Tables;
 
-/** Records certificates. A row stays if its certificate is the later one. */
+/** Records certificates. An existing row is kept if its certificate is the later one. */
 record RecordTransaction(List<CertificateRow> certificates) implements Transaction<Boolean> {
     @Override
     public Boolean apply(Tables tables) {

@@ -17,7 +17,10 @@ import org.keelfs.wire.proto.NodeProto;
 import org.keelfs.wire.proto.NodeProto.Capability;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
 
-/** Says in capabilities what a session may do with a chunk. Confined to the service's executor. */
+/**
+ * Creates and signs capabilities, which tell a storage node what a session may do with a chunk.
+ * Confined to the service's executor.
+ */
 public final class CapabilityIssuer {
     private final CapabilityKeys keys;
     private final CapabilitySigner signer;
@@ -42,8 +45,9 @@ public final class CapabilityIssuer {
     }
 
     /**
-     * Lifetime of a session's capabilities. A shared device must outlast a dead server. A session
-     * that may not seal can lose its right, so its capabilities stay short.
+     * Lifetime of a session's capabilities. It is longer for a shared device, which must keep
+     * working while the server is down. A session that may not seal can lose its permission, so its
+     * capabilities stay short-lived.
      */
     public long lifeMs(ChunkRow row, int rights) {
         return row.isShared() && (rights & CapabilityRights.SEAL) != 0
@@ -52,9 +56,9 @@ public final class CapabilityIssuer {
     }
 
     /**
-     * The encoded capability, the same for all replicas.
+     * The encoded capability, which is the same for all replicas.
      *
-     * @param origin of a copy: the frozen chunk that its replicas begin with; null: none
+     * @param origin for a copy, the frozen chunk from which its replicas start; otherwise null
      * @param session 0 for the metadata server itself
      * @param certificate SHA-256 of role and name in the holder's certificate
      */
@@ -93,9 +97,9 @@ public final class CapabilityIssuer {
     }
 
     /**
-     * The encoded capability for a fragment. It allows reads, and with {@code fills} the first
-     * write of each sector. R12 does not concern it: an older copy of a store has the right bytes
-     * or none.
+     * The encoded capability for a fragment of an erasure-coded chunk (pack). It allows reads, and
+     * with {@code fills} the first write of each sector. R12 does not apply, because an older copy
+     * of a store has either the right bytes or none.
      *
      * @param certificate SHA-256 of role and name in the holder's certificate
      */
@@ -105,7 +109,8 @@ public final class CapabilityIssuer {
     }
 
     /**
-     * The same for a node that rebuilds another fragment. It outlasts a rebuild at the lowest rate.
+     * The encoded capability with which a node reads a fragment in order to rebuild another one. It
+     * outlasts a rebuild at the lowest rate.
      */
     public ByteString describeSource(
             PackRow pack, Fragment fragment, ByteString certificate, long timeoutMs) {
@@ -132,7 +137,7 @@ public final class CapabilityIssuer {
                 .toByteString();
     }
 
-    /** The end of a capability for a fragment that is made now, server time. */
+    /** The expiry, in server time, of a fragment capability that is issued now. */
     public long expiresMs() {
         return serverTimeMs() + lifeMs;
     }

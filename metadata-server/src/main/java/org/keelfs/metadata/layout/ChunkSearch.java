@@ -14,7 +14,7 @@ import org.keelfs.schema.Tables;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.LayoutWant;
 
-/** Answers requests that list the chunks of a file instead of asking for a layout. Pure. */
+/** Handles requests that list the chunks of a file instead of asking for a layout. Pure. */
 final class ChunkSearch {
     /** Pages that {@code find} reads while it sees only removed chunks: some milliseconds. */
     private static final int LOOKS_MAX = 16;
@@ -26,8 +26,8 @@ final class ChunkSearch {
     }
 
     /**
-     * The chunks from the wanted index on. A short list means that there are no more. A full list
-     * may include removed chunks, whose layouts say "absent".
+     * The chunks from the requested index on. A short list means that there are no more. A full
+     * list may include removed chunks, whose layouts say "absent".
      */
     static List<ChunkMapEntry> find(Tables tables, LayoutWant want) {
         InodeId inode = new InodeId(want.getInode());
@@ -56,7 +56,7 @@ final class ChunkSearch {
      * The reason to refuse a search, or null. A search needs a lease, so that no other session adds
      * or removes chunks.
      *
-     * @param wants number of wants in the request; each counts as large as this one
+     * @param wants number of items in the request; each is assumed to be as large as this one
      */
     static @Nullable Errno refusal(LayoutWant want, int wants, LeaseState lease) {
         long asked = Integer.toUnsignedLong(want.getFind()) * wants;

@@ -23,27 +23,34 @@ import org.keelfs.schema.ChunkRow;
 import org.keelfs.schema.InodeRow;
 
 /**
- * Ends the epochs that limited sessions could still write after their right has ended (DESIGN,
- * "Rights"). Otherwise the next use of the chunk would, or the expiry of the capability. A failover
- * loses this memory. Confined to the service's executor.
+ * Ends the epochs that unprivileged sessions could still write to after they have lost the
+ * permission to do so (DESIGN, "Rights"). Without this, such an epoch would last until the next use
+ * of the chunk or the expiry of the capability. The grants are kept only in memory, and are lost on
+ * failover. Confined to the service's executor.
  */
 final class FormerWriters {
     /**
-     * About 200 bytes each. One holder gets half. Above half of its share, its oldest epochs end
-     * early.
+     * Maximum grants tracked, at about 200 bytes each. One holder gets at most half. Once it uses
+     * more than half of its share, its oldest epochs are ended early.
      */
     private static final int GRANTS_MAX = 100_000;
 
-    /** So all grants are looked at within a few seconds. */
+    /** Grants checked in one tick, enough to check all of them within a few seconds. */
     private static final int GRANTS_PER_TICK = 1_024;
 
-    /** A quarter of the server's seals. Readers wait for the others. */
+    /**
+     * Limited to a quarter of the server's concurrent seals, because readers are waiting for the
+     * others.
+     */
     private static final int SEALS_MAX = 32;
 
     /** The longest time that the sealer of a later epoch gets. */
     private static final long RETRY_NS = 4 * LayoutRules.SEAL_TIMEOUT_NS;
 
-    /** For a larger file, the seal is a small part of the first read. */
+    /**
+     * Only files up to this size are sealed when idle. For a larger file, the seal is a small part
+     * of the first read.
+     */
     private static final long SMALL_BYTES = 1 << 20;
 
     /** A new small file that is unchanged for this long is most likely complete. */
@@ -52,7 +59,7 @@ final class FormerWriters {
     private record Key(ChunkId chunk, SessionId session) {}
 
     /**
-     * @param idleAtNs when to look whether a new chunk is idle; null: never
+     * @param idleAtNs when to check whether a new chunk is idle, or null for never
      * @param endingSinceNs null until a later epoch exists
      */
     private record Grant(
@@ -75,7 +82,7 @@ final class FormerWriters {
     private final LeaseTable leases;
     private final Function<ChunkRow, @Nullable CompletableFuture<?>> seal;
 
-    /** In the order in which they are looked at. */
+    /** The grants, in the order in which they are checked. */
     private final Map<Key, Grant> grants = new LinkedHashMap<>();
 
     private final FairBudget shares = new FairBudget(GRANTS_MAX);
@@ -98,7 +105,7 @@ final class FormerWriters {
         this.seal = seal;
     }
 
-    /** A session gets a capability to write. */
+    /** Records that a session was given a capability to write. */
     void onGranted(Layouts.Asker writer, InodeId inode, ChunkRow row) {
         var key = new Key(row.id(), writer.session());
         if (writer.rights().isLimited()
@@ -110,7 +117,10 @@ final class FormerWriters {
         }
     }
 
-    /** An honest mount gives its epochs up at a snapshot, and keeps its leases. */
+    /**
+     * Makes the volume's epochs before a snapshot due for ending. A well-behaved mount gives up its
+     * epochs at a snapshot, but keeps its leases.
+     */
     void onSnapshot(int volume, long lastEpoch) {
         snapshotEpochs.put(volume, lastEpoch);
     }
@@ -145,8 +155,8 @@ final class FormerWriters {
     }
 
     /**
-     * A mount keeps its leases until a reader comes. That reader would wait for one seal for each
-     * file.
+     * Seals a small new file once it is idle. A mount keeps its leases until a reader arrives, and
+     * that reader would otherwise wait for one seal per file.
      */
     private @Nullable Grant endIfIdle(ChunkId chunk, Grant grant) {
         long nowNs = context.clock().nanoTime();
@@ -163,8 +173,8 @@ final class FormerWriters {
     }
 
     /**
-     * A file that the server does not have yet belongs to its creator. The hosts of a shared device
-     * have no lease.
+     * Whether the session may still write. A file that the server does not have yet belongs to its
+     * creator. The hosts of a shared device have no lease.
      */
     private boolean mayWrite(Grant grant) {
         SessionId session = grant.writer.session();
@@ -185,7 +195,10 @@ final class FormerWriters {
                                                                 tables, session, grant.inode)));
     }
 
-    /** Returns null when a later epoch is OPEN. Only then has a majority promised it. */
+    /**
+     * Works towards ending the grant's epoch. Returns null once a later epoch is OPEN, because only
+     * then has a majority promised it.
+     */
     private @Nullable Grant end(ChunkId chunk, Grant grant) {
         ChunkRow row = context.log().read(tables -> tables.chunk(chunk));
         if (row == null || (row.epoch() != grant.epoch && row.opened())) {

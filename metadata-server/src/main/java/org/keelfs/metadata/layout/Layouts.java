@@ -59,16 +59,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Answers layout requests. The {@link LayoutTable} decides. All changes of a request are one
- * record, which is synced before the answer leaves. Confined to the service's executor.
+ * Handles layout requests, by which a mount learns a chunk's replicas, epoch, key and capabilities.
+ * The {@link LayoutTable} makes the decisions, and this class performs the lease recalls, log
+ * writes and seals that they require. All changes of a request form one record, which is synced
+ * before the reply is sent. Confined to the service's executor.
  */
 public final class Layouts {
     private static final Logger LOG = LoggerFactory.getLogger(Layouts.class);
 
-    /** A silent holder of a lease is evicted earlier. */
+    /** Timeout for a recall. An unresponsive lease holder is evicted before it expires. */
     private static final long RECALL_NS = 60_000_000_000L;
 
-    /** Of one call. An honest mount sends fewer. */
+    /** Maximum hand-overs accepted from one call. A well-behaved mount sends fewer. */
     private static final int HAND_OVERS_MAX = 3 * MessageLimits.HAND_OVERS_MAX;
 
     private final ThrottledLog limited = new ThrottledLog(LOG::warn);
@@ -122,7 +124,7 @@ public final class Layouts {
     public record Asker(
             SessionId session, int volume, ByteString certificate, SessionRights rights) {}
 
-    /** One request on its way. */
+    /** A request in progress. */
     private static final class Work extends ChunkRequest {
         final Asker asker;
         final List<LayoutWant> wants;
@@ -186,7 +188,7 @@ public final class Layouts {
         }
     }
 
-    /** Answers now or later. */
+    /** Handles a layout request. The result may complete immediately or later. */
     public CompletableFuture<LayoutReply> layout(Asker asker, LayoutRequest request) {
         var work = new Work(asker, request.getWantsList());
         begin(work);
@@ -194,8 +196,8 @@ public final class Layouts {
     }
 
     /**
-     * The layout of a file's first chunk, for the answer that grants READ. Null: {@link
-     * LayoutTable#withGrant} has none.
+     * The layout of a file's first chunk, to include in the reply that grants a READ lease. Returns
+     * null if {@link LayoutTable#withGrant} has none.
      */
     public @Nullable Layout withGrant(Asker asker, InodeId inode) {
         var want = LayoutWant.newBuilder().setInode(inode.value()).build();
@@ -212,7 +214,7 @@ public final class Layouts {
             // Wait until the leases are reclaimed. EAGAIN would make the mount ask in a loop.
             parked.add(work);
         } else if (work.wants.size() > 1 && work.wants.stream().anyMatch(LayoutWant::getShared)) {
-            // A request that keeps one file from others must not wait for a second one.
+            // A request that locks others out of one file must not wait for a second file.
             work.reply.complete(
                     reply(work.wants.stream().map(w -> refusal(w, Errno.EINVAL)).toList()));
         } else if (work.wants.stream().anyMatch(ChunkSearch::isOne)) {
@@ -268,7 +270,10 @@ public final class Layouts {
         }
     }
 
-    /** No other session gets a lease on the file from the end of the recall until the answer. */
+    /**
+     * Recalls the conflicting leases. No other session gets a lease on the file between the end of
+     * the recall and the reply.
+     */
     private void recall(Work work) {
         long deadlineNs = clock.nanoTime() + RECALL_NS;
         recalls.request(
@@ -304,8 +309,8 @@ public final class Layouts {
     }
 
     /**
-     * Epochs and new chunks survive a power cut before any session uses them. Their positions stay
-     * closed until then: a mount may ask again before it has the first answer.
+     * Makes epochs and new chunks durable before any session uses them. Their positions stay closed
+     * until then, because a mount may repeat the request before it has the first reply.
      */
     private void record(Work work) {
         var _ =
@@ -341,7 +346,7 @@ public final class Layouts {
                                 executor);
     }
 
-    /** Answers when the server has sealed the chunks that the session may not seal. */
+    /** Replies once the server has sealed the chunks that the session may not seal. */
     private void answer(Work work) {
         List<CompletableFuture<ChunkAnswer>> answers =
                 work.answers().stream().map(answer -> sealedFor(work, answer)).toList();
@@ -402,7 +407,10 @@ public final class Layouts {
                                 WholeChunk.forReaders(row.id(), row.epoch(), digest), 0, true)));
     }
 
-    /** Null: the chunk is busy, or lacks a majority. */
+    /**
+     * Seals a chunk in a fresh epoch for readers. Returns null if the chunk is busy or lacks a
+     * majority.
+     */
     private @Nullable CompletableFuture<?> sealForReaders(ChunkRow row) {
         long nowNs = clock.nanoTime();
         if (row.replicas().nodes().stream().filter(node -> nodes.answers(node, nowNs)).count()
@@ -517,8 +525,9 @@ public final class Layouts {
     }
 
     /**
-     * A mount that can resume knows revocations too. It gets the port of a revoked node, and so
-     * finds the node when that has a new certificate.
+     * Describes a replica for a session. A mount that can resume also knows the revocations, so it
+     * is given the port of a revoked node, and finds the node again once that has a new
+     * certificate.
      */
     private Replica replicaFor(Asker asker, NodeId id, ByteString capability, long nowNs) {
         Replica replica = nodes.describe(id, issuer.sign(id, capability), nowNs);
@@ -547,12 +556,15 @@ public final class Layouts {
         table.release(volume, yielded).forEach(this::goOn);
     }
 
-    /** A snapshot is recorded, and its hold has not ended. */
+    /** Called when a snapshot has been recorded, before its hold ends. */
     public void onSnapshot(int volume) {
         formerWriters.onSnapshot(volume, epochs.last());
     }
 
-    /** The sealer reports the chunk OPEN. Answers whether the epoch is still current. */
+    /**
+     * Handles the sealer's report that the chunk is OPEN. Completes with whether the epoch is still
+     * current.
+     */
     public CompletableFuture<Boolean> sealed(
             SessionId session, SessionRights rights, ChunkId chunk, long epoch) {
         boolean maySeal =
@@ -580,14 +592,16 @@ public final class Layouts {
         return table.beginChange(row);
     }
 
-    /** Draws a fresh epoch for a change of the chunk's replica set. No session may use it yet. */
+    /**
+     * Allocates a fresh epoch for a change of the chunk's replica set. No session may use it yet.
+     */
     public CompletableFuture<ChunkRow> drawForChange(ChunkRow row) {
         return synced(new ChunkChange.Fence(row.id(), epochs.draw()));
     }
 
     /**
-     * Puts the new replica set into effect. The chunk is OPEN there in its present epoch, and a
-     * copy needs its origin no more.
+     * Puts the new replica set into effect. The chunk is OPEN there in its current epoch, and a
+     * copy no longer needs its origin.
      */
     public CompletableFuture<ChunkRow> commitChange(ChunkRow row, ReplicaSet to, Digest digest) {
         var sealed = WholeChunk.forReaders(row.id(), row.epoch(), digest);
@@ -642,8 +656,8 @@ public final class Layouts {
             }
         }
         if (!changes.isEmpty()) {
-            // The log applies it at once, on this thread. A later task would come too late for
-            // a limited reader that asks in between.
+            // The log applies this immediately, on this thread. A later task would be too late for
+            // an unprivileged reader whose request arrives in between.
             var _ =
                     log.submit(new ChunkTransaction(changes))
                             .thenAccept(done -> onHandedOver(given, done.result()));
@@ -658,7 +672,7 @@ public final class Layouts {
         }
     }
 
-    /** Time has passed. */
+    /** Runs the periodic work: timeouts, former writers and parked requests. */
     public void tick() {
         table.onTick(clock.nanoTime());
         formerWriters.tick();

@@ -22,16 +22,17 @@ import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.proto.MetadataProto.MoveChunkRequest;
 
 /**
- * Seals chunks for sessions that may not seal (DESIGN, "Rights"). The server takes the place of the
- * session, and is the one sealer of the epoch (R3). Confined to the service's executor.
+ * Seals chunks on behalf of sessions that are not permitted to seal (DESIGN, "Rights"). The server
+ * takes the place of the session as the only sealer of the epoch (R3). Confined to the service's
+ * executor.
  */
 final class ServerSeals {
-    /** Seals at a time. Their records share the fsyncs of the nodes. */
+    /** Maximum concurrent seals. Their records share the fsyncs of the nodes. */
     private static final int ORDERS_MAX = 128;
 
     /**
-     * After this wait for its turn an order is dropped. So the queue is bounded while nodes are
-     * silent.
+     * A request that has been queued for this long is dropped, so that the queue stays bounded
+     * while nodes are unresponsive.
      */
     private static final long QUEUED_MAX_NS = 2_000_000_000L;
 
@@ -47,7 +48,7 @@ final class ServerSeals {
     private final NodeLinks links;
     private final CapabilityIssuer issuer;
 
-    /** By holder. The holders take turns. */
+    /** The queued requests by certificate holder. Holders are served round-robin. */
     private final SequencedMap<ByteString, Queue<Order>> queued = new LinkedHashMap<>();
 
     private int running;

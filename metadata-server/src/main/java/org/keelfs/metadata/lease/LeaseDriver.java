@@ -26,29 +26,31 @@ import org.keelfs.rpc.RpcStatus;
 import org.keelfs.schema.SessionRow;
 
 /**
- * Runs the lease table, and carries out its effects in order after each input. Confined to the
+ * Connects the lease table, which does no I/O, to the metadata server. It passes each input to the
+ * table with the current time, and then carries out the resulting effects in order: resuming
+ * waiting requests, sending recalls, and recording suspensions and evictions. Confined to the
  * service's executor.
  */
 public final class LeaseDriver implements LeaseEffects {
-    /** About 100 bytes each. */
+    /** Maximum number of entries in {@link #limitedWrites}, at about 100 bytes each. */
     private static final int LIMITED_WRITES_MAX = 20_000;
 
     /** The caller of a request, which continues when the needs are met. */
     public interface Waiter {
         /**
          * @param token for {@link LeaseDriver#applied}. The waiter must call it when the needs were
-         *     RECALL_OTHERS.
+         *     RECALL_OTHERS or RECALL_WRITER.
          * @param leases one for each need, in the same order
          */
         void granted(long token, List<LeaseState> leases);
 
-        /** The session is over. */
+        /** Called if the session has ended. */
         void refused();
 
-        /** Whether nobody waits for the answer any more. */
+        /** Whether the caller has stopped waiting for the reply. */
         boolean isOver(long nowNs);
 
-        /** The wait was over before the answer. */
+        /** Called if the wait ended before the needs were met. */
         void expired();
     }
 
@@ -81,34 +83,38 @@ public final class LeaseDriver implements LeaseEffects {
          */
         void suspend(SessionId session, String why, Consumer<RecordedSuspension> done);
 
-        /** {@link LeaseEffects#excuses}. */
+        /** See {@link LeaseEffects#excuses}. */
         default boolean excuses(
                 SessionId session, InodeId inode, boolean progressed, long waitedNs) {
             return progressed;
         }
     }
 
-    /** The numbers of {@link LeaseTable#onSuspended}. */
+    /** The epoch and incarnation of a recorded suspension, for {@link LeaseTable#onSuspended}. */
     public record RecordedSuspension(long epoch, long incarnation) {}
 
     /** One recall. */
     public record Recalled(Leasable object, long generation, LeaseMode keep) {}
 
     /**
-     * After a longer pause between two ticks, no session counts as silent for this time. Mounts
-     * renew their sessions more often than that. A shorter pause leaves enough of the term.
+     * If two ticks are further apart than this, no session is considered unresponsive for the same
+     * length of time afterwards. Mounts renew their sessions more often than that. A shorter pause
+     * leaves enough of the lease term.
      */
     private static final long STOOD_STILL_NS = 4_000_000_000L;
 
-    /** Heap for one need of a request that waits. */
+    /** Heap bytes used by one need of a waiting request. */
     private static final int NEED_BYTES = 400;
 
     private final LeaseTable table;
 
-    /** For the latest files, the generation of the last WRITE lease of a limited session. */
+    /**
+     * For recently written files, the generation of the last WRITE lease of an unprivileged
+     * session.
+     */
     private final LinkedHashMap<InodeId, Long> limitedWrites = new LinkedHashMap<>();
 
-    /** The same for all other files, as an upper bound. */
+    /** Upper bound of that generation for all files that are not in {@link #limitedWrites}. */
     private long forgottenLimitedWrite;
 
     private final Clock clock;
@@ -123,7 +129,7 @@ public final class LeaseDriver implements LeaseEffects {
     private boolean draining;
     private long tickedNs;
 
-    /** No session counts as silent before this time. */
+    /** No session is considered unresponsive before this time. */
     private long judgesFromNs;
 
     /**
@@ -142,7 +148,7 @@ public final class LeaseDriver implements LeaseEffects {
         this.judgesFromNs = tickedNs;
     }
 
-    /** Asks for leases, or for a command. The waiter gets the answer now or later. */
+    /** Requests leases, or the recalls that a command needs. The waiter is called now or later. */
     public void request(SessionId session, List<LeaseNeed> needs, Waiter waiter) {
         if (needs.size() > 1 && waiter instanceof CallWaiter caller) {
             caller.call().reserve((long) needs.size() * NEED_BYTES);
@@ -167,12 +173,12 @@ public final class LeaseDriver implements LeaseEffects {
         }
     }
 
-    /** {@link Neighbours#isWalking}. */
+    /** See {@link Neighbours#isWalking}. */
     public boolean isWalking(SessionId session) {
         return neighbours.isWalking(session, clock.nanoTime());
     }
 
-    /** The command of this request keeps no other session waiting any more. */
+    /** Signals that the command of this request no longer needs to block other sessions. */
     public void applied(long token) {
         table.onApplied(token, clock.nanoTime(), this);
         drain();
@@ -189,7 +195,8 @@ public final class LeaseDriver implements LeaseEffects {
     }
 
     /**
-     * Grants WRITE on an inode that the session has just created. Null when the session is over.
+     * Grants WRITE on an inode that the session has just created. Returns null if the session has
+     * ended.
      */
     public @Nullable LeaseState grantMade(SessionId session, InodeId inode) {
         LeaseState state = table.onMade(session, inode, clock.nanoTime(), this);
@@ -197,7 +204,9 @@ public final class LeaseDriver implements LeaseEffects {
         return state;
     }
 
-    /** Grants a lease that the session held before the restart. Null when the lease is lost. */
+    /**
+     * Grants a lease that the session held before the restart. Returns null if the lease is lost.
+     */
     public @Nullable LeaseState reclaim(SessionId session, InodeId inode, LeaseMode mode) {
         LeaseState state = table.onReclaim(session, inode, mode, clock.nanoTime(), this);
         drain();
@@ -206,7 +215,7 @@ public final class LeaseDriver implements LeaseEffects {
 
     /**
      * Evicts the untrusted sessions that have reclaimed a conflicting lease. Their leases on the
-     * inode end at once.
+     * inode are released immediately.
      */
     public void evictAgainst(
             SessionId session, InodeId inode, LeaseMode mode, Predicate<SessionId> mayLie) {
@@ -227,7 +236,7 @@ public final class LeaseDriver implements LeaseEffects {
         return left;
     }
 
-    /** The inode is gone, so the session's lease on it ends without a recall. */
+    /** Releases the session's lease on a deleted inode, without a recall. */
     public void drop(SessionId session, InodeId inode) {
         long generation = held(session, inode).generation();
         var _ = giveBack(session, inode, new LeaseReturn(generation, LeaseMode.NONE, false));
@@ -238,15 +247,18 @@ public final class LeaseDriver implements LeaseEffects {
         return table.isContended(inode, clock.nanoTime());
     }
 
-    /** {@link LeaseTable#certainSince}, for one file. */
+    /**
+     * Returns {@link LeaseTable#certainSince} for one file, allowing for writes by unprivileged
+     * sessions.
+     */
     public long certainSince(InodeId inode) {
         return Math.max(
                 table.certainSince(), limitedWrites.getOrDefault(inode, forgottenLimitedWrite));
     }
 
     /**
-     * A limited session returns WRITE. It may have changed bytes and left the version alone, so
-     * older caches of the file are void.
+     * Notes that an unprivileged session has returned WRITE. It may have changed data without
+     * changing the version, so older caches of the file are invalid.
      */
     public void onLimitedWrite(InodeId inode, long generation) {
         limitedWrites.putLast(inode, generation);
@@ -264,12 +276,12 @@ public final class LeaseDriver implements LeaseEffects {
         return table.isOpen(session);
     }
 
-    /** The table, for questions and for inputs without effects. */
+    /** The table, for queries and for inputs without effects. */
     public LeaseTable table() {
         return table;
     }
 
-    /** {@link LeaseTable#onBeginResume}. */
+    /** See {@link LeaseTable#onBeginResume}. */
     public void beginResume(SessionId session, List<LeaseNeed> needs, CallWaiter waiter) {
         waiter.call().reserve((long) needs.size() * NEED_BYTES);
         pending.put(++lastToken, waiter);
@@ -281,7 +293,7 @@ public final class LeaseDriver implements LeaseEffects {
         table.onOpen(session, clock.nanoTime());
     }
 
-    /** The server starts, and these sessions are open. */
+    /** Restores the sessions that are recorded as open when the server starts. */
     public void restart(List<SessionRow> onRecord) {
         var termsNs = new LinkedHashMap<SessionId, Long>();
         onRecord.forEach(row -> termsNs.put(row.id(), row.leaseTermMs() * 1_000_000L));
@@ -305,7 +317,7 @@ public final class LeaseDriver implements LeaseEffects {
         }
     }
 
-    /** Returns false when the session is over. */
+    /** Renews a session. Returns false if the session has ended. */
     public boolean renew(SessionId session, long progress, boolean reclaimed) {
         boolean alive = table.onRenew(session, progress, reclaimed, clock.nanoTime(), this);
         drain();
@@ -335,7 +347,8 @@ public final class LeaseDriver implements LeaseEffects {
     public void tick(long callDelayNs) {
         long now = clock.nanoTime();
         if (now - tickedNs > STOOD_STILL_NS) {
-            // This server was stopped or busy. Renewals that came meanwhile are still unread.
+            // This server was paused or busy, so renewals that arrived during the pause are still
+            // unread.
             judgesFromNs = now + STOOD_STILL_NS;
         }
         tickedNs = now;
@@ -344,8 +357,8 @@ public final class LeaseDriver implements LeaseEffects {
             if (entry.getValue().isOver(now) && pending.remove(entry.getKey()) != null) {
                 table.onCancel(entry.getKey(), now, this);
                 entry.getValue().expired();
-                // The table may have granted the next request. Its waiter must learn that even
-                // if it is over too: only the waiter releases the inodes of a command.
+                // The table may have granted the next request. Its waiter must be told even if it
+                // has expired too, because only the waiter releases the inodes of a command.
                 drain();
             }
         }
@@ -355,12 +368,12 @@ public final class LeaseDriver implements LeaseEffects {
         drain();
     }
 
-    /** {@link LeaseTable#invariants}. */
+    /** See {@link LeaseTable#invariants}. */
     public void invariants() {
         table.invariants();
     }
 
-    /** Refuses a call that would get further leases, while too many are not returned. */
+    /** Refuses a call that would acquire more leases while too many have not been returned. */
     public void requireRoom() {
         if (table.isFull()) {
             throw new RpcException(RpcStatus.BUSY, "mounts have yet to return recalled leases");
@@ -378,8 +391,8 @@ public final class LeaseDriver implements LeaseEffects {
     public void recall(SessionId holder, Leasable object, long generation, LeaseMode keep) {
         recallCount += object instanceof InodeId ? 1 : 0;
         if (recalls.isEmpty()) {
-            // Recalls leave after the answers of the current task: one of the answers may grant
-            // the recalled lease.
+            // Recalls are sent after the replies of the current task, because one of those replies
+            // may grant the recalled lease.
             executor.execute(this::sendRecalls);
         }
         recalls.computeIfAbsent(holder, _ -> new ArrayList<>())

@@ -11,15 +11,16 @@ import org.keelfs.model.SessionId;
 import org.keelfs.schema.EntryRow;
 
 /**
- * Says which leases a mount will need next. A mount that waits for the leases of two files in one
- * directory will most likely go on with the other files there. Recalled together, these leases cost
- * about as much as one. Confined to the service's executor.
+ * Predicts which leases a mount will need next, so that they can be recalled in one batch. A mount
+ * that waits for the leases of two files in one directory will most likely continue with the other
+ * files there. Recalled together, these leases cost about as much as one. Confined to the service's
+ * executor.
  */
 public final class Neighbours {
     /** Files whose leases are recalled together. */
     private static final int FILES = 256;
 
-    /** Two files within this time count as the beginning of many. */
+    /** Waits for two files within this time are taken as the start of a directory walk. */
     private static final long TOGETHER_NS = 2_000_000_000L;
 
     /** Files and directories remembered; about 150 bytes each. */
@@ -58,14 +59,16 @@ public final class Neighbours {
         this.log = log;
     }
 
-    /** A mount has looked up this name, or listed it. */
+    /** Notes that a mount has looked up or listed this directory entry. */
     public void onShown(InodeId directory, @Nullable EntryRow entry) {
         if (entry != null) {
             positions.put(entry.inode(), new DirectoryPosition(directory, entry.position()));
         }
     }
 
-    /** The directory where a mount has last seen this inode; null when it was long ago. */
+    /**
+     * The directory in which a mount last saw this inode, or null if that is no longer remembered.
+     */
     public @Nullable InodeId directoryOf(InodeId inode) {
         DirectoryPosition at = positions.get(inode);
         return at == null ? null : at.directory();
@@ -99,8 +102,9 @@ public final class Neighbours {
     }
 
     /**
-     * A mount looks each file up before it changes or removes it. If it did so with the last file,
-     * the next ones are needed for that too.
+     * Predicts the kind of need for the next files. A mount looks each file up before it changes or
+     * removes it. If it changed or removed the previous file, it probably will do so with the next
+     * ones.
      */
     private LeaseNeed.Kind lastUse(DirectoryWalk walk, Step lookedUp) {
         for (LeaseNeed.Kind kind : List.of(LeaseNeed.Kind.RECALL_OTHERS, LeaseNeed.Kind.WRITE)) {
@@ -112,7 +116,7 @@ public final class Neighbours {
         return walk.kind();
     }
 
-    /** Whether the mount has just gone through files that another one writes. */
+    /** Whether the mount has recently been walking through files that another mount writes. */
     public boolean isWalking(SessionId session, long nowNs) {
         Step last = walkers.get(session);
         return last != null && last.isRecent(nowNs);

@@ -28,13 +28,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs the lock table: answers requests, and sends notices to sessions. A lock lives as long as its
- * session, and the lease table decides how long that is. Confined to the service's executor.
+ * Connects the table of file locks to the network: it replies to lock requests, and sends the
+ * table's notices to sessions. A lock lives as long as its session, and the lease table decides how
+ * long that is. Confined to the service's executor.
  */
 public final class LockDriver implements LockEffects {
     private static final Logger LOG = LoggerFactory.getLogger(LockDriver.class);
 
-    /** A mount answers a notice at once. A lost notice does no harm: waiting sessions ask again. */
+    /**
+     * A mount acknowledges a notice at once. A lost notice does no harm, because waiting sessions
+     * repeat their requests.
+     */
     private static final long NOTICE_TIMEOUT_MS = 5_000;
 
     private final LockTable table;
@@ -48,9 +52,9 @@ public final class LockDriver implements LockEffects {
     }
 
     /**
-     * Answers a request.
+     * Handles a lock request and replies to it.
      *
-     * @param incarnation of the server, as the session sees it
+     * @param incarnation the server's incarnation, as the session sees it
      */
     public void request(RpcRequest rpc, Session session, LockRequest request, long incarnation) {
         LockOp op = decoded(request);
@@ -69,7 +73,10 @@ public final class LockDriver implements LockEffects {
         }
     }
 
-    /** The session has no right to lock this file. Its program gets ENOLCK. */
+    /**
+     * Refuses a request of a session that lacks permission to lock this file. The application gets
+     * ENOLCK.
+     */
     public void refuse(RpcRequest rpc, LockRequest request, long incarnation) {
         LockStatus status = request.hasReclaim() ? LockStatus.LOCK_LOST : LockStatus.LOCK_TOO_MANY;
         rpc.reply(
@@ -84,17 +91,17 @@ public final class LockDriver implements LockEffects {
         }
     }
 
-    /** The end of the session is recorded. */
+    /** Releases a session's locks once its end is recorded. */
     public void sessionEnded(SessionId session) {
         table.onSessionEnd(session, this);
     }
 
-    /** {@link LockTable#onSuspended}. */
+    /** See {@link LockTable#onSuspended}. */
     public void suspended(SessionId session) {
         table.onSuspended(session, this);
     }
 
-    /** {@link LockTable#onResumed}. */
+    /** See {@link LockTable#onResumed}. */
     public void resumed(SessionId session) {
         table.onResumed(session, clock.nanoTime(), this);
     }

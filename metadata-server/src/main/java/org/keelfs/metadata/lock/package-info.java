@@ -1,4 +1,4 @@
-/** Driver of the lock table. */
+/** Connects the table of file locks, a state machine without I/O, to the calls of mounts. */
 @NullMarked
 package org.keelfs.metadata.lock;
 

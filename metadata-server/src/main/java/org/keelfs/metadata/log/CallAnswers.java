@@ -17,16 +17,18 @@ import org.keelfs.rpc.RpcStatus;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Answers calls. All services map their failures to a status here. Thread-safe. */
+/**
+ * Sends the replies to RPCs. All services map their failures to an RPC status here. Thread-safe.
+ */
 public final class CallAnswers {
     private static final Logger LOG = LoggerFactory.getLogger(CallAnswers.class);
 
-    /** Limited: a caller that meets the same bug again and again must not fill the log. */
+    /** Rate-limited, so that a caller that hits the same bug repeatedly cannot fill the log. */
     private static final ThrottledLog LIMITED = new ThrottledLog(LOG::error);
 
     private CallAnswers() {}
 
-    /** Answers the call when the reply is there, or with the error. */
+    /** Sends the reply, or the error, when the future completes. */
     public static void send(RpcRequest request, CompletableFuture<? extends MessageLite> reply) {
         var _ =
                 reply.whenComplete(
@@ -60,7 +62,10 @@ public final class CallAnswers {
                 });
     }
 
-    /** Turns an {@link FsException} of a future into {@link Rpc#refusal}. Other failures stay. */
+    /**
+     * Turns an {@link FsException} of a future into {@link Rpc#refusal}. Other failures are passed
+     * on unchanged.
+     */
     public static <R extends Message> CompletableFuture<R> orRefusal(
             Rpc<?, R> type, CompletableFuture<R> reply) {
         return reply.exceptionallyCompose(
@@ -70,7 +75,7 @@ public final class CallAnswers {
                                 : CompletableFuture.failedFuture(failure));
     }
 
-    /** Ends the call with an error. Unexpected failures are logged. */
+    /** Fails the call with a matching status. Unexpected failures are logged. */
     public static void fail(RpcRequest request, Throwable failure) {
         switch (Futures.cause(failure)) {
             case RpcException e -> request.fail(e.status(), String.valueOf(e.getMessage()));

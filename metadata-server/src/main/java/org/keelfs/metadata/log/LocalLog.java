@@ -24,10 +24,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The log of a single metadata server. RocksDB's write-ahead log holds the effects of commands.
- * Commands are applied on the submitting thread under a lock. One committer thread syncs for all
- * waiting callers. A failed store ends the log: {@code onFatal} is called once, and nothing is
- * retried.
+ * The log of a single, unreplicated metadata server. RocksDB's write-ahead log holds the effects of
+ * commands. Commands are applied on the submitting thread under a lock, and one committer thread
+ * syncs for all waiting callers (group commit). A failure of the store is fatal: {@code onFatal} is
+ * called once, and nothing is retried.
  */
 public final class LocalLog implements MetadataLog {
     private static final Logger LOG = LoggerFactory.getLogger(LocalLog.class);
@@ -78,8 +78,9 @@ public final class LocalLog implements MetadataLog {
     /**
      * Opens or creates the log and the tables in a directory of their own.
      *
-     * @param threads makes the one thread of the log
-     * @param onFatal called once, from any thread, when the store failed: the process has to end
+     * @param threads creates the log's single thread
+     * @param onFatal called once, from any thread, if the store fails; the process must then
+     *     terminate
      */
     public static LocalLog open(
             Path directory,
@@ -200,7 +201,7 @@ public final class LocalLog implements MetadataLog {
         return new StoreIsClosed();
     }
 
-    /** The server is stopping. This is no failure of the store. */
+    /** Thrown because the server is stopping. This is not a failure of the store. */
     public static final class StoreIsClosed extends IllegalStateException {
         private static final long serialVersionUID = 1L;
 
@@ -309,7 +310,7 @@ public final class LocalLog implements MetadataLog {
         }
     }
 
-    /** Syncs what was applied while the committer ended. */
+    /** Syncs whatever was applied while the committer was stopping. */
     private void syncRest() {
         try {
             if (appliedPosition > syncedPosition) {

@@ -12,7 +12,9 @@ public interface MetadataGroup {
     /** The state of each member, by name. Only the leader knows that of the others. */
     List<MemberStatus> status();
 
-    /** For how long calls have not reached the services, for lack of a commit (R10), or 0. */
+    /**
+     * How long calls have been held back from the services while waiting for a commit (R10), or 0.
+     */
     default long callDelayNs() {
         return 0;
     }

@@ -8,8 +8,10 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.schema.Tables;
 
 /**
- * The log behind the namespace. Thread-safe. A power cut may lose a suffix of the unsynced records,
- * never a record in the middle. A failover may lose the same.
+ * The ordered log through which the metadata tables are changed and read. Applying a command and
+ * making it durable are separate steps, so a caller waits for the disk only when it must. A power
+ * cut or a failover may lose a suffix of the unsynced records, but never a record in the middle.
+ * Thread-safe.
  */
 public interface MetadataLog extends AutoCloseable {
     /**
@@ -31,19 +33,22 @@ public interface MetadataLog extends AutoCloseable {
 
     /**
      * Completes when everything that earlier reads returned survives a power cut. Wait for it
-     * between such a read and an order that cannot be undone.
+     * before sending an irreversible instruction that is based on such a read.
      */
     CompletableFuture<Long> syncRead();
 
     /** Position of the last record. The tables change only together with this position. */
     long appliedPosition();
 
-    /** Reads one consistent state with all completed commands. Changes throw. */
+    /**
+     * Reads one consistent state with all completed commands. An attempt to change the tables
+     * throws.
+     */
     <T extends @Nullable Object> T read(Function<Tables, T> reader);
 
     /**
-     * Reads one consistent state that may lack the last commands. Commands go on meanwhile, so long
-     * reads use this method.
+     * Reads one consistent state that may lack the last commands. It does not block commands, so
+     * long reads use this method.
      */
     default <T extends @Nullable Object> T readCommitted(Function<Tables, T> reader) {
         return read(reader);

@@ -4,11 +4,11 @@ import org.keelfs.base.FsException;
 import org.keelfs.schema.Tables;
 
 /**
- * A change of the tables, all or nothing. The leader runs it once, and the log carries the changed
- * rows. {@link #apply} uses no clock, no randomness and no state in memory, so a simulation can
+ * An atomic change of the tables. The leader runs it once, and the log carries the changed rows.
+ * {@link #apply} uses no clock, no randomness and no state in memory, so that a simulation can
  * repeat it.
  *
- * @param <T> the answer
+ * @param <T> the result
  */
 public interface Transaction<T> {
     /**
@@ -18,7 +18,7 @@ public interface Transaction<T> {
      */
     T apply(Tables tables);
 
-    /** Name of the kind, for messages . */
+    /** The name of this kind of transaction, for messages. */
     default String kind() {
         return getClass().getSimpleName();
     }

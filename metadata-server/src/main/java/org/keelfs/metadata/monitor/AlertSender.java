@@ -20,13 +20,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
-/** Sends alerts: to the log, to a web address and by mail. Thread-safe. */
+/**
+ * Delivers alerts to the log, to a webhook and by mail, and retries failed deliveries in the
+ * background. Thread-safe.
+ */
 public final class AlertSender implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(AlertSender.class);
 
     private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
-    /** Attempts, with a pause that doubles from one to the next: 17 minutes together. */
+    /** Maximum number of attempts. The pause doubles after each one, for 17 minutes in total. */
     private static final int ATTEMPTS = 10;
 
     private static final long PAUSE_MS = 2_000;
@@ -34,8 +37,8 @@ public final class AlertSender implements AutoCloseable {
     /**
      * Where alerts go, apart from the log.
      *
-     * @param webhook gets a POST with a JSON object; empty: none
-     * @param mail address of the receiver; empty: none
+     * @param webhook URL that receives a POST with a JSON object, or empty for none
+     * @param mail address of the recipient, or empty for none
      * @param sendmail program that takes a mail on standard input (sendmail(8))
      */
     public record Targets(String webhook, String mail, Path sendmail) {}
@@ -52,7 +55,7 @@ public final class AlertSender implements AutoCloseable {
 
     /**
      * @param cluster names this cluster in alerts
-     * @param threads runs tasks that wait, each on a thread of its own
+     * @param threads runs blocking tasks, each on a thread of its own
      */
     public AlertSender(String cluster, Targets targets, Executor threads) {
         this.cluster = cluster;
@@ -71,8 +74,8 @@ public final class AlertSender implements AutoCloseable {
     }
 
     /**
-     * @param to the setting with the address; the address itself may hold a secret, and logs are
-     *     shared
+     * @param to name of the setting that holds the address. The address itself is not logged,
+     *     because it may contain a secret and logs are shared
      */
     private void repeat(Alert alert, String to, Way way) {
         long pauseMs = PAUSE_MS;

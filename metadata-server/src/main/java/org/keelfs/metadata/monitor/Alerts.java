@@ -9,18 +9,18 @@ import org.keelfs.report.Concern;
 import org.keelfs.schema.MonitorTables.SentAlert;
 
 /**
- * Decides when an alert is sent: once when a matter has lasted for its time, and once when it is
- * over. Used by one thread.
+ * Decides when to send alerts, so that each problem is reported only twice: once when it has lasted
+ * for its threshold time, and once when it is resolved. Used by one thread.
  */
 final class Alerts {
-    /** A matter that comes back within this time has never been over. */
+    /** A problem that returns within this time is treated as never having been resolved. */
     private static final long CALM_MS = Duration.ofMinutes(1).toMillis();
 
     /**
-     * A matter that is known.
+     * A known problem.
      *
-     * @param sinceMs milliseconds since 1970
-     * @param lastMs when it was seen last
+     * @param sinceMs when it began, in milliseconds since 1970
+     * @param lastMs when it was last seen
      * @param told whether its alert was sent
      */
     private record Known(String text, long sinceMs, long lastMs, boolean told) {}
@@ -28,7 +28,7 @@ final class Alerts {
     /**
      * An alert to send.
      *
-     * @param over the matter has ended
+     * @param over whether the problem is resolved
      */
     record Alert(String key, String text, long sinceMs, boolean over) {}
 
@@ -39,7 +39,7 @@ final class Alerts {
      * @param nowMs the start of this term, milliseconds since 1970
      */
     Alerts(List<SentAlert> told, long nowMs) {
-        // The nodes have not reported yet. So a matter that is missing now need not be over.
+        // The nodes have not reported yet, so a problem that is absent now may not be resolved.
         told.forEach(
                 was -> known.put(was.key(), new Known(was.text(), was.sinceMs(), nowMs, true)));
     }
@@ -77,7 +77,7 @@ final class Alerts {
         return alerts;
     }
 
-    /** Matters whose alert was sent, and that are not over. */
+    /** The unresolved problems whose alerts have been sent. */
     List<SentAlert> told() {
         return known.entrySet().stream()
                 .filter(each -> each.getValue().told)

@@ -13,9 +13,9 @@ import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.AuditProto.AuditReadReply;
 import org.keelfs.wire.proto.AuditProto.AuditReadRequest;
 
-/** Answers the dashboard's questions for entries of the audit log, the newest first. */
+/** Serves the dashboard's queries for audit log entries, newest first. */
 record AuditPage(OwnCalls calls, ObjectMapper json) {
-    /** Calls for one answer. The page asks on with the cursor. */
+    /** Maximum number of RPCs for one response. The page continues from the returned cursor. */
     private static final int CALLS_MAX = 50;
 
     void answer(HttpCall call) throws IOException {

@@ -1,17 +1,17 @@
 package org.keelfs.metadata.monitor;
 
 /**
- * How far a clock of another host is ahead of ours. A message that was late makes that clock look
- * slow, so the smaller difference of the last two messages counts. Used by one thread.
+ * Estimates how far another host's clock is ahead of ours. A delayed message makes that clock look
+ * slow, so the smaller difference of the last two messages is used. Used by one thread.
  */
 public final class ClockDifference {
     private long lastMs;
     private long smallerMs;
 
     /**
-     * Takes the times of a message.
+     * Records the timestamps of a message.
      *
-     * @param theirsMs when it was sent, milliseconds since 1970; 0: unknown
+     * @param theirsMs when it was sent, in milliseconds since 1970, or 0 if unknown
      * @param oursMs when it arrived
      */
     public void onMessage(long theirsMs, long oursMs) {
@@ -20,7 +20,7 @@ public final class ClockDifference {
         lastMs = now;
     }
 
-    /** Milliseconds; negative: their clock is behind. */
+    /** The difference in milliseconds, which is negative if the other clock is behind. */
     public long aheadMs() {
         return smallerMs;
     }

@@ -11,7 +11,10 @@ import org.keelfs.wire.proto.MetadataProto.MountStatus;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 
-/** The latest events, found by comparing two looks at the cluster. Thread-safe. */
+/**
+ * The recent events for the dashboard, such as a node joining or a mount ending. They are derived
+ * by comparing successive polls of the cluster's status. Thread-safe.
+ */
 final class ClusterEvents {
     private static final int EVENTS_MAX = 100;
 
@@ -30,7 +33,7 @@ final class ClusterEvents {
         }
     }
 
-    /** The last one first. */
+    /** Returns the events, newest first. */
     synchronized List<Event> latest() {
         return List.copyOf(events);
     }

@@ -22,7 +22,7 @@ import org.keelfs.wire.proto.MetadataProto.ShortChunks;
 /**
  * Metrics of the whole cluster: safety of the data, slow nodes, full nodes and waiting mounts.
  *
- * @param monitor has the state that it saw last
+ * @param monitor supplies the status from its last poll
  */
 public record ClusterMetrics(Monitor monitor) {
     /** Registers the metrics. */
@@ -124,7 +124,10 @@ public record ClusterMetrics(Monitor monitor) {
         return samples.stream();
     }
 
-    /** Names differ, except for two stores of one certificate. */
+    /**
+     * The node's label. It includes the number, because two stores of one certificate have the same
+     * name.
+     */
     private static String name(NodeStatus node) {
         return node.getNode() + "-" + node.getName();
     }

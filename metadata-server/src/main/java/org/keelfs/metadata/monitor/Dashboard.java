@@ -46,7 +46,10 @@ public final class Dashboard {
     private static final String COOKIE = "keelfs-dashboard";
     private static final String BEARER = "Bearer ";
 
-    /** Has the {@link DashboardLogins#pageKeyOf page key}. Only the static files do without it. */
+    /**
+     * Header that carries the {@link DashboardLogins#pageKeyOf page key}. Only the static files are
+     * served without it.
+     */
     private static final String OWN_PAGE = "X-Keelfs";
 
     private static final Map<String, String> TYPES =
@@ -86,7 +89,7 @@ public final class Dashboard {
         return metricsTokens.of(user);
     }
 
-    /** A token for the login of an administrator, good once. */
+    /** Returns a single-use token with which an administrator logs in. */
     public String invite(PeerIdentity user) {
         return logins.invite(user);
     }
@@ -146,7 +149,7 @@ public final class Dashboard {
                 .map(cookie -> cookie.substring(COOKIE.length() + 1));
     }
 
-    /** The first cookie of a login, or an empty text. */
+    /** The first cookie that belongs to a valid login, or an empty string. */
     private String cookie(HttpCall call) {
         return cookies(call).filter(cookie -> logins.userOf(cookie) != null).findFirst().orElse("");
     }
@@ -155,7 +158,10 @@ public final class Dashboard {
         return logins.userOf(cookie(call));
     }
 
-    /** An EventSource cannot set a header. */
+    /**
+     * Checks the page key. For the event stream it is in the query, because an EventSource cannot
+     * set a header.
+     */
     private boolean hasPageKey(HttpCall call) {
         return logins.pageKeyOf(cookie(call)) instanceof String key
                 && DashboardLogins.equal(
@@ -179,7 +185,8 @@ public final class Dashboard {
         call.addHeader(
                 "Set-Cookie",
                 COOKIE + "=" + cookie + "; Path=/; Secure; HttpOnly; SameSite=Strict");
-        // Not a redirect: after one from another site a browser keeps a strict cookie back.
+        // Not a redirect, because a browser withholds a SameSite=Strict cookie after a redirect
+        // that began on another site.
         call.answer(
                 200,
                 "text/html; charset=utf-8",
@@ -236,7 +243,7 @@ public final class Dashboard {
     /**
      * A volume without its keyring, which must not reach a browser.
      *
-     * @param owner of a private volume; else empty
+     * @param owner the owner of a private volume, otherwise empty
      */
     record ShownVolume(String name, String owner, int replicas, int chunkBytes, boolean removing) {
         static ShownVolume of(VolumeInfo volume, boolean removing) {
@@ -258,7 +265,7 @@ public final class Dashboard {
                 .toList();
     }
 
-    /** Server-sent events (HTML standard, 9.2): the whole view after each look. */
+    /** Streams the whole view after each poll, as server-sent events (HTML standard, 9.2). */
     private void events(HttpCall call) throws IOException {
         try {
             OutputStream body = call.begin(200, "text/event-stream");
@@ -299,7 +306,7 @@ public final class Dashboard {
         monitor.lookSoon(done);
     }
 
-    /** The number stays if the monitor does not know the node yet. */
+    /** Returns the node's name, or its number if the monitor does not know the node yet. */
     private String nodeName(String number) {
         var health = new ClusterHealth(monitor.status());
         return health.status().getNodesList().stream()

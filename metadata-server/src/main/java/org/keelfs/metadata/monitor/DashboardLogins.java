@@ -12,15 +12,16 @@ import org.keelfs.base.BoundedMap;
 import org.keelfs.security.tls.PeerIdentity;
 
 /**
- * The logins of the dashboard. A token in a link works once, and becomes a cookie. A restart or a
- * failover ends all logins, and a revocation those of the certificate's holder. Thread-safe.
+ * Manages the logins of the dashboard. An administrator gets a link with a single-use token, which
+ * is exchanged for a cookie. A restart or a failover invalidates all logins, and revoking a
+ * certificate invalidates those of its holder. Thread-safe.
  */
 final class DashboardLogins {
     private static final long TOKEN_NS = TimeUnit.MINUTES.toNanos(10);
     private static final long LOGIN_NS = TimeUnit.HOURS.toNanos(12);
     private static final int SECRET_BYTES = 32;
 
-    /** Tokens, and logins. A further one ends the oldest. */
+    /** Maximum number of tokens, and of logins. One more displaces the oldest. */
     private static final int GRANTS_MAX = 1_000;
 
     private record Grant(PeerIdentity user, long untilNs, String pageKey) {}
@@ -41,7 +42,7 @@ final class DashboardLogins {
         return add(tokens, user, TOKEN_NS);
     }
 
-    /** Returns the value of the cookie, or null for a wrong, used or old token. */
+    /** Returns the value of the cookie, or null for a wrong, used or expired token. */
     synchronized @Nullable String login(String token) {
         Grant grant = find(tokens, token);
         tokens.remove(token);
@@ -55,8 +56,8 @@ final class DashboardLogins {
     }
 
     /**
-     * The second secret of a login, or null. A browser sends a cookie to every port of a host, but
-     * keeps sessionStorage for one origin.
+     * The second secret of a login, or null. It is needed because a browser sends a cookie to every
+     * port of a host, whereas sessionStorage is private to one origin.
      */
     synchronized @Nullable String pageKeyOf(String cookie) {
         Grant grant = find(logins, cookie);
@@ -85,7 +86,7 @@ final class DashboardLogins {
         return good ? grant : null;
     }
 
-    /** Compares secrets in a time that says nothing about them. */
+    /** Compares secrets in constant time. */
     static boolean equal(String one, String other) {
         return MessageDigest.isEqual(
                 one.getBytes(StandardCharsets.UTF_8), other.getBytes(StandardCharsets.UTF_8));

@@ -17,8 +17,8 @@ import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 
 /**
- * The HTTPS port of the {@link Dashboard}. It stays open from term to term. A server that does not
- * lead sends browsers to the leader. Thread-safe.
+ * The HTTPS port of the {@link Dashboard}. It stays open across leadership terms. A server that is
+ * not the leader redirects browsers to the leader. Thread-safe.
  */
 public final class DashboardPort implements AutoCloseable {
     private final String self;
@@ -32,10 +32,11 @@ public final class DashboardPort implements AutoCloseable {
      * Starts to listen.
      *
      * @param self name of this server
-     * @param context has the certificate for browsers
-     * @param dashboard that of the present term; null: this server does not lead
-     * @param threads runs tasks that wait, each on a thread of its own
-     * @throws IOException with a message of one line, when the address cannot be used
+     * @param context holds the certificate for browsers
+     * @param dashboard supplies the current term's dashboard, or null if this server is not the
+     *     leader
+     * @param threads runs blocking tasks, each on a thread of its own
+     * @throws IOException with a one-line message, if the address cannot be used
      */
     public DashboardPort(
             InetSocketAddress address,
@@ -73,8 +74,8 @@ public final class DashboardPort implements AutoCloseable {
         if (leading != null) {
             leading.serve(visit, call);
         } else if (call.path().equals("/metrics")) {
-            // Prometheus asks all servers. After a redirect it would count each figure three times.
-            // This answer says no more than a redirect, so it needs no token.
+            // Prometheus scrapes all servers, so with a redirect it would count each figure three
+            // times. This response reveals no more than a redirect, so it needs no token.
             call.answer(200, Dashboard.METRICS_TYPE, followerMeters.scrape());
         } else {
             redirect(call);
@@ -82,7 +83,10 @@ public final class DashboardPort implements AutoCloseable {
         socket.shutdownOutput();
     }
 
-    /** The path is dropped: the logins of this server are not those of the leader. */
+    /**
+     * Redirects to the leader. The path is dropped, because this server's logins are not valid
+     * there.
+     */
     private void redirect(HttpCall call) throws IOException {
         FindLeaderReply view = group.get();
         for (MetadataMember member : view.getMembersList()) {

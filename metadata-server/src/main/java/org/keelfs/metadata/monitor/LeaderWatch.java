@@ -8,8 +8,8 @@ import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 
 /**
- * Sends the alert that the group has no leader. No row can be written then, so each server sends
- * the alert by itself, and again after a restart. Used by one thread.
+ * Sends an alert when the group has no leader. Without a leader no row can be written to record the
+ * alert, so each server sends it independently, and again after a restart. Used by one thread.
  */
 public final class LeaderWatch {
     /** An election takes seconds, and the restart of all servers less than a minute. */
@@ -28,7 +28,7 @@ public final class LeaderWatch {
     }
 
     /**
-     * Takes a look at the group.
+     * Checks the current view of the group.
      *
      * @param nowMs milliseconds since 1970
      */

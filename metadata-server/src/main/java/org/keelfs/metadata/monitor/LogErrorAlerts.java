@@ -12,11 +12,12 @@ import org.keelfs.wire.proto.MetadataProto.NodeStatus;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 
 /**
- * The alerts for errors in the logs of servers. A past error leaves the cluster healthy. Servers
- * report a time and no count, so a restart or a new leader needs no earlier value to compare with.
+ * Raises alerts for errors in the logs of servers. A past error does not make the cluster
+ * unhealthy. Servers report the time of their last error instead of a count, so that no earlier
+ * value is needed for comparison after a restart or a change of leader.
  */
 final class LogErrorAlerts {
-    /** Errors with shorter pauses between them share one alert. */
+    /** Errors that are less than this apart share one alert. */
     private static final long RECENT_MS = Duration.ofMinutes(10).toMillis();
 
     private static final String MEMBER_KEY = "member-log:";
@@ -60,7 +61,10 @@ final class LogErrorAlerts {
         return all;
     }
 
-    /** A time far in the future would hold the alert open, and hide later errors. */
+    /**
+     * Whether an error is recent. A time far in the future is ignored, because it would keep the
+     * alert open and hide later errors.
+     */
     private static boolean isRecent(long errorMs, long nowMs) {
         return errorMs != 0 && errorMs > nowMs - RECENT_MS && errorMs < nowMs + RECENT_MS;
     }

@@ -22,8 +22,7 @@ record MetricsTokens(String key, Predicate<PeerIdentity> revoked) {
     private static final char SEPARATOR = '~';
 
     /**
-     * The token of an administrator. The token is good until the administrator's certificate is
-     * revoked.
+     * The token of an administrator. It is valid until the administrator's certificate is revoked.
      */
     String of(PeerIdentity user) {
         return signed(user.commonName() + SEPARATOR + user.issuedMs());

@@ -25,8 +25,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Looks at the cluster every few seconds, keeps the last hour, and sends alerts. One thread runs
- * it; the results may be read by any.
+ * Polls the cluster's status every few seconds, keeps the last hour of samples, and sends alerts.
+ * The dashboard and the cluster metrics read its results. One thread runs it; any thread may read
+ * the results.
  */
 public final class Monitor implements Runnable, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Monitor.class);
@@ -41,8 +42,9 @@ public final class Monitor implements Runnable, AutoCloseable {
      * The cluster at one moment, for the dashboard.
      *
      * @param atMs milliseconds since 1970
-     * @param operations of all mounts, by kind
-     * @param daysLeft until everything is full, if it goes on like this; null: not to be seen
+     * @param operations statistics of all mounts, by kind of operation
+     * @param daysLeft days until the cluster is full at the current trend, or null if there is no
+     *     forecast
      */
     public record View(
             long atMs,
@@ -68,7 +70,7 @@ public final class Monitor implements Runnable, AutoCloseable {
     private boolean closed;
 
     /**
-     * @param rows say what earlier leaders have seen
+     * @param rows hold what earlier leaders have recorded
      */
     public Monitor(OwnCalls calls, AlertSender sender, MonitorRows rows) {
         this.calls = calls;
@@ -78,7 +80,7 @@ public final class Monitor implements Runnable, AutoCloseable {
         this.alerts = new Alerts(rows.sentAlerts(), System.currentTimeMillis());
     }
 
-    /** Looks at the cluster until the monitor is closed. */
+    /** Polls the cluster until the monitor is closed. */
     @Override
     public void run() {
         try {
@@ -143,8 +145,8 @@ public final class Monitor implements Runnable, AutoCloseable {
     }
 
     /**
-     * The row comes first, so an alert may be lost with the leader, but does not come twice. A
-     * server whose term has ended leaves the alerts to the next leader.
+     * Records the alerts before they are sent, so that an alert may be lost with the leader but is
+     * not sent twice. A server whose term has ended leaves the alerts to the next leader.
      */
     private void saveAlerts() {
         try {
@@ -173,7 +175,7 @@ public final class Monitor implements Runnable, AutoCloseable {
         notifyAll();
     }
 
-    /** The state at the last look. */
+    /** The status at the last poll. */
     synchronized StatusReply status() {
         return status;
     }
@@ -188,17 +190,17 @@ public final class Monitor implements Runnable, AutoCloseable {
         return space.points();
     }
 
-    /** Something has changed: look again at once. */
+    /** Records an event and triggers an immediate poll. */
     synchronized void lookSoon(String event) {
         events.add(event);
         soon = true;
         notifyAll();
     }
 
-    /** The newest state that a reader of {@link #awaitNext} has. */
+    /** The result of a poll, with the number that a reader passes to {@link #awaitNext}. */
     record Look(long number, View view) {}
 
-    /** Waits for a look after this one. Null: the monitor is closed. */
+    /** Waits for a poll with a higher number than this. Returns null if the monitor is closed. */
     synchronized @Nullable Look awaitNext(long after) throws InterruptedException {
         while (!closed && (looks <= after || view == null)) {
             wait();

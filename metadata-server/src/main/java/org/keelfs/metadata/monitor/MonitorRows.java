@@ -13,11 +13,15 @@ import org.keelfs.schema.MonitorTables.SpacePoint;
 import org.keelfs.schema.Tables;
 
 /**
- * Reads and writes the rows of the monitor. A change is durable on return, or throws a {@link
- * CompletionException}. Thread-safe.
+ * Reads and writes the monitor's persistent state: sent alerts, space history and the key of the
+ * metrics tokens. A change is durable on return, or throws a {@link CompletionException}.
+ * Thread-safe.
  */
 public final class MonitorRows {
-    /** An alert about a stuck disk must not wait for that disk. A leader steps down earlier. */
+    /**
+     * Timeout of a commit, because an alert about a stuck disk must not wait for that disk. A
+     * leader steps down earlier.
+     */
     private static final long COMMIT_SECONDS = 20;
 
     private final MetadataLog log;
@@ -85,7 +89,7 @@ public final class MonitorRows {
                         log.submitSynced(command).orTimeout(COMMIT_SECONDS, TimeUnit.SECONDS));
     }
 
-    /** The alerts of the audit log. They are no problems of the cluster's health. */
+    /** The alerts of the audit log. They do not affect the cluster's health. */
     List<Concern> auditAlerts(long nowMs) {
         return log.read(tables -> new AuditChains(tables.audit()).alerts(nowMs)).stream()
                 .map(

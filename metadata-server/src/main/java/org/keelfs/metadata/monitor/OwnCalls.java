@@ -19,8 +19,8 @@ import org.keelfs.rpc.RpcStatus;
 import org.keelfs.security.tls.Role;
 
 /**
- * Calls of the metadata server to itself, as an administrator makes them, but without a connection.
- * Thread-safe.
+ * Lets the monitor and the dashboard call the metadata server's own services, with an
+ * administrator's role but without a connection. Thread-safe.
  */
 public final class OwnCalls {
     private static final long TIMEOUT_S = 60;
@@ -87,7 +87,7 @@ public final class OwnCalls {
     }
 
     /**
-     * Calls and waits for the answer.
+     * Makes a call and waits for the reply.
      *
      * @throws CompletionException with the failure of the call
      */

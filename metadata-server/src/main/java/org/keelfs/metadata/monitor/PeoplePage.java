@@ -31,7 +31,10 @@ import org.keelfs.wire.proto.PeopleProto.PeopleAction;
  * here. Thread-safe.
  */
 final class PeoplePage {
-    /** A reset of a password or a grant needs the key of a volume, which no server has. */
+    /**
+     * The actions that the page offers. Password resets and key grants are missing, because they
+     * need the key of a volume, which no server has.
+     */
     private static final Map<String, PeopleAction> ORDERS =
             Map.of(
                     "user-add",
@@ -82,7 +85,7 @@ final class PeoplePage {
     }
 
     /**
-     * @param onDone gets the order in words
+     * @param onDone receives a description of the completed action
      */
     void act(HttpCall call, Consumer<String> onDone) throws IOException {
         var token = OneTimeSecret.random();

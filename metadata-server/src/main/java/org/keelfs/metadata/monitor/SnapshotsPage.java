@@ -13,7 +13,7 @@ import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsRequest;
 /** The dashboard's calls about snapshots. The page changes nothing. Thread-safe. */
 record SnapshotsPage(OwnCalls calls, ObjectMapper json) {
     /**
-     * @param keep empty: no schedule
+     * @param keep the schedule's retention setting, or empty if there is no schedule
      */
     record VolumeLine(String volume, int snapshots, long newestMs, String keep, String failure) {}
 
@@ -23,7 +23,10 @@ record SnapshotsPage(OwnCalls calls, ObjectMapper json) {
     record SnapshotLine(
             String name, long created, boolean scheduled, boolean deleting, long heldBytes) {}
 
-    /** The query is the name of a volume. Without a query the answer has all volumes. */
+    /**
+     * Lists the snapshots of the volume that the query names. Without a query, the response
+     * summarizes all volumes.
+     */
     void answer(HttpCall call) throws IOException {
         String volume = URLDecoder.decode(call.query(), StandardCharsets.UTF_8);
         ListSnapshotsReply reply =

@@ -6,8 +6,8 @@ import java.util.OptionalDouble;
 import org.keelfs.schema.MonitorTables.SpacePoint;
 
 /**
- * Used and total space of all storage nodes, once an hour, in rows. The history says when the
- * cluster will be full. Thread-safe.
+ * Records the used and total space of all storage nodes in the database once an hour, in order to
+ * forecast when the cluster will be full. Thread-safe.
  */
 final class SpaceHistory {
     private static final long INTERVAL_S = 3_600;
@@ -15,7 +15,7 @@ final class SpaceHistory {
     /** The trend is that of the last month. */
     private static final long TREND_S = 30 * 86_400;
 
-    /** A shorter history says nothing about the days to come. */
+    /** A shorter history is not enough for a forecast. */
     private static final long TREND_MIN_S = 6 * 3_600;
 
     /** Points to keep: a year. */
@@ -49,8 +49,8 @@ final class SpaceHistory {
     }
 
     /**
-     * Days until everything is full, if it goes on as in the last month. Empty: the history is too
-     * short, or the use does not grow.
+     * Days until the cluster is full, extrapolated from the last month. Empty if the history is too
+     * short or usage is not growing.
      */
     synchronized OptionalDouble daysLeft(SpacePoint now) {
         List<SpacePoint> recent =

@@ -18,11 +18,14 @@ import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
 import org.keelfs.wire.proto.MetadataProto.VolumeReply;
 import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
 
-/** The dashboard's calls about block devices and packs. These pages change nothing. Thread-safe. */
+/**
+ * Serves the dashboard's read-only pages about block devices and erasure-coded chunks (packs).
+ * Thread-safe.
+ */
 record VolumePages(OwnCalls calls, ObjectMapper json) {
     /**
-     * @param usedBytes null: a shared device does not count them
-     * @param moreUsers that the list lacks
+     * @param usedBytes null for a shared device, which does not track its usage
+     * @param moreUsers number of users omitted from the list
      */
     record DeviceLine(
             String name,
@@ -80,7 +83,7 @@ record VolumePages(OwnCalls calls, ObjectMapper json) {
     }
 
     /**
-     * @param rules a text that should be JSON; empty: none
+     * @param rules the packing rules, which should be JSON, or empty if there are none
      */
     record VolumePacks(String rules, List<RunLine> runs) {
         static VolumePacks of(VolumeDetails details) {
@@ -111,7 +114,7 @@ record VolumePages(OwnCalls calls, ObjectMapper json) {
                         Map.of("totals", totals, "volumes", ofEachVolume(VolumePacks::of))));
     }
 
-    /** One call for each volume, so the service answers other calls between them. */
+    /** Makes one call for each volume, so that the service can handle other calls in between. */
     private <T> List<OfVolume<T>> ofEachVolume(Function<VolumeDetails, T> shown) {
         var all = new ArrayList<OfVolume<T>>();
         for (VolumeInfo volume : ask(VolumeRequest.newBuilder().setList(true)).getVolumesList()) {

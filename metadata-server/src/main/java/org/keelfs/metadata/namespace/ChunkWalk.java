@@ -13,13 +13,17 @@ import org.keelfs.schema.SnapshotRow;
 import org.keelfs.schema.Tables;
 
 /**
- * Visits all positions of chunk maps with their volumes: of files, of early chunks, and in the
- * layers of snapshots. No row of a chunk names its volume. Stateless.
+ * Visits every chunk map position together with its volume: those of files, of early chunks (whose
+ * file is not created yet), and in the layers of snapshots. The walk is needed because a chunk's
+ * row does not name its volume. Stateless.
  */
 public final class ChunkWalk {
     private static final int PAGE = 1_024;
 
-    /** Takes one position. It names the live number of its file, which may be gone. */
+    /**
+     * Receives one position. The position uses the live inode number of its file, which may have
+     * been deleted.
+     */
     @FunctionalInterface
     public interface PositionVisitor {
         void visit(int volume, ChunkPosition at, ChunkId chunk);
@@ -28,8 +32,9 @@ public final class ChunkWalk {
     private ChunkWalk() {}
 
     /**
-     * @param tables one consistent state: a clone could carry a chunk behind the cursor
-     * @param onProgress may throw to end the walk
+     * @param tables must be one consistent state, because a clone could otherwise move a chunk to a
+     *     position that the walk has already passed
+     * @param onProgress may throw to abort the walk
      */
     public static void forEach(
             Tables tables, IntPredicate volumes, Runnable onProgress, PositionVisitor visitor) {

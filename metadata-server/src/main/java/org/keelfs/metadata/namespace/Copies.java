@@ -6,7 +6,10 @@ import org.keelfs.namespace.Chunks;
 import org.keelfs.schema.ChunkRow;
 import org.keelfs.schema.NamespaceTables;
 
-/** Copies of frozen chunks in the tables. A copy is made when one of the positions is written. */
+/**
+ * Records copy-on-write copies in the tables. A frozen chunk may be shared by several file
+ * positions, so it is copied when one of them is written.
+ */
 public final class Copies {
     private Copies() {}
 
@@ -30,8 +33,8 @@ public final class Copies {
     }
 
     /**
-     * A chunk is OPEN in its epoch. A majority of a copy's replicas now has the origin's data, so
-     * the frozen chunk loses the copy's reference.
+     * Records that a chunk is OPEN in its epoch. If it is a copy, a majority of its replicas now
+     * has the origin's data, so the copy's reference to the frozen chunk is released.
      */
     public static void opened(NamespaceTables tables, ChunkRow row) {
         ChunkId origin = row.origin();

@@ -15,11 +15,14 @@ import org.keelfs.schema.Tables;
 import org.keelfs.schema.Usage;
 
 /**
- * Finds the quotas that apply to inodes of one volume. An object serves one call, and remembers the
- * directories that it has passed.
+ * Finds the quotas that apply to inodes of one volume, by walking up to the root directory. An
+ * instance serves one call, and caches the directories that it has visited.
  */
 public final class QuotaSearch {
-    /** Levels of directories that a search for a mount passes. Nothing grows at a deeper place. */
+    /**
+     * Maximum number of directory levels in a search for a mount. Nothing may grow at a deeper
+     * level.
+     */
     public static final int DEPTH_MAX = 1_024;
 
     /**
@@ -36,7 +39,7 @@ public final class QuotaSearch {
     private final Map<InodeId, Above> passed = new LinkedHashMap<>();
 
     /**
-     * @param depth levels up to the root
+     * @param depth number of levels up to the root
      */
     private record Above(List<QuotaUse> quotas, int depth) {}
 
@@ -94,7 +97,10 @@ public final class QuotaSearch {
                 : first.getFirst().directory();
     }
 
-    /** A quota further up must not be evaded. So the place gets a quota that is used up. */
+    /**
+     * Returns an exhausted quota for a directory that is too deep, so that a quota further up
+     * cannot be evaded.
+     */
     private List<QuotaUse> tooDeep() {
         var none =
                 new QuotaRow(

@@ -15,10 +15,10 @@ import org.keelfs.schema.Tables;
 import org.keelfs.schema.Usage;
 
 /**
- * Compares the usage sums with the inodes of one consistent state. Each directory is compared with
- * its own entries, so the memory does not grow with the tree.
+ * Checks the stored usage totals for quotas by recounting the inodes of one consistent state. Each
+ * directory is compared with its own entries, so memory use does not grow with the tree.
  *
- * <p>No command changes the difference that a recount finds. So {@link
+ * <p>No command changes the difference that a recount finds, so {@link
  * org.keelfs.schema.UsageTables#correct} can add it at any later time.
  */
 public final class UsageRecount {
@@ -34,7 +34,8 @@ public final class UsageRecount {
     public record Mismatch(QuotaAccount account, Usage stored, Usage counted) {}
 
     /**
-     * @param onRows hears of each number of inodes that is done, and may throw to end the recount
+     * @param onRows receives the number of inodes in each finished batch, and may throw to abort
+     *     the recount
      */
     public UsageRecount(Tables tables, IntConsumer onRows, Consumer<Mismatch> out) {
         this.tables = tables;

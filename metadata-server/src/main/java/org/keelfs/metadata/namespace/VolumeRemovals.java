@@ -44,9 +44,10 @@ public final class VolumeRemovals {
     }
 
     /**
-     * Continues the removal of a volume. Returns whether the removal is over.
+     * Continues the removal of a volume. Returns whether the removal is complete.
      *
-     * @param rowsMax names and chunks that this step deletes, at least 1
+     * @param rowsMax maximum number of directory entries and chunks that this step deletes, at
+     *     least 1
      */
     public static boolean step(Tables tables, int volume, int rowsMax) {
         RemovedVolumeTables removed = tables.removedVolumes();
@@ -84,8 +85,9 @@ public final class VolumeRemovals {
     }
 
     /**
-     * Whether a session is open, or has left pins. No name leads to orphans and early chunks: they
-     * go with their pins. A session without a row may have been of any volume.
+     * Whether a session is open, or has left pins. No directory entry leads to orphans and early
+     * chunks, which are deleted with their pins. A session without a row may have belonged to any
+     * volume.
      */
     private static boolean isInUse(Tables tables, int volume) {
         for (SessionId id = tables.sessionInUseAfter(new SessionId(0));
@@ -128,7 +130,8 @@ public final class VolumeRemovals {
     }
 
     /**
-     * An inode keeps its last name until its other rows are gone. So no row outlives the removal.
+     * Deletes some of an inode's dependent rows, and returns whether none were left. The inode
+     * keeps its last directory entry until then, so that no row outlives the removal.
      */
     private boolean isEmptied(InodeRow row) {
         int rows = Removals.empty(tables, row, rowsLeft);
@@ -150,8 +153,8 @@ public final class VolumeRemovals {
     }
 
     /**
-     * Removes the present directory, which has no entries, and continues behind its name. Returns
-     * whether the root is removed.
+     * Removes the current directory, which is empty, and continues after its entry in the parent.
+     * Returns whether the root was removed.
      */
     private boolean leave() {
         InodeRow empty = NamespaceReads.inode(tables, volume.id(), directory);

@@ -7,19 +7,20 @@ import java.util.function.Predicate;
 import org.keelfs.model.ChunkId;
 
 /**
- * Fragments that are damaged, or that their nodes do not have. A restarted server learns of them
- * again from the nodes. Confined to the service's executor.
+ * The fragments of erasure-coded chunks (packs) that are damaged or missing on their nodes. The set
+ * is kept in memory only, and a restarted server learns it again from the nodes. Confined to the
+ * service's executor.
  */
 public final class BadFragments {
-    /** 15 MB. Further ones are found again when these are rebuilt. */
+    /** Limits the set to 15 MB. Further bad fragments are found again once these are rebuilt. */
     private static final int FRAGMENTS_MAX = 200_000;
 
-    /** Fragments that one {@link #prune} looks at. */
+    /** Number of fragments that one {@link #prune} checks. */
     private static final int PRUNED_MAX = 32;
 
     private final SequencedSet<ChunkId> fragments = new LinkedHashSet<>();
 
-    /** Returns whether the fragment is a new one, and has found room. */
+    /** Adds a fragment. Returns false if it is already known or the set is full. */
     public boolean add(ChunkId fragment) {
         return !isFull() && fragments.add(fragment);
     }

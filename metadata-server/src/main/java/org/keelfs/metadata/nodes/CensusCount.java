@@ -31,12 +31,13 @@ import org.keelfs.schema.PackTables;
 import org.keelfs.schema.Tables;
 
 /**
- * One count of {@link ReplicaCensus}, from one consistent state. The count reads the counters by
- * node set, the index entries of chunks with a non-voting replica, and the packs with a bad
- * fragment. One thread counts, and nothing changes afterwards.
+ * One count by {@link ReplicaCensus} of how the replicas and fragments are spread over the nodes,
+ * taken from one consistent state. It reads the counters by node set, the index entries of chunks
+ * with a non-voting replica, and the erasure-coded chunks (packs) with a bad fragment. One thread
+ * does the count, and the result does not change afterwards.
  */
 public final class CensusCount {
-    /** Sets for one {@link MoveChooser}, which remembers each. */
+    /** Number of node sets handled by one {@link MoveChooser}, which remembers each of them. */
     private static final int CHOOSER_SETS = 4_096;
 
     private final Map<NodeId, NonVoting> nonVoting = new HashMap<>();
@@ -90,7 +91,7 @@ public final class CensusCount {
         return damagedPacks;
     }
 
-    /** Counts. An interrupt ends it. */
+    /** Performs the count. An interrupt aborts it. */
     CensusCount read(Tables tables) {
         tables.nodeSets()
                 .forEachCount(
@@ -99,7 +100,8 @@ public final class CensusCount {
                             (set.nodeSet().isOfPacks() ? packSets : chunkSets).add(set);
                         });
         copysets = new Copysets(Stream.concat(chunkSets.stream(), packSets.stream()).toList());
-        // Neighbouring keys have the same first node. Each round of healing gets the same order.
+        // Shuffle, because neighbouring keys have the same first node. The order is deterministic,
+        // so each round of healing gets the same one.
         Comparator<NodeSetCount> mixed =
                 Comparator.comparingInt(set -> set.nodeSet().hashCode() * 0x9E3779B9);
         chunkSets.sort(mixed);
@@ -161,8 +163,8 @@ public final class CensusCount {
     }
 
     /**
-     * The numbers of chunks by their non-voting members. A range without votes begins at 0 or at a
-     * gap.
+     * Counts the chunks of a node set by their non-voting members. A range in which a node has no
+     * vote begins at 0 or at a gap.
      */
     private Map<List<NodeId>, Long> nonVotingOf(NodeSetTables index, NodeSet nodeSet) {
         var begins = new TreeSet<Long>();

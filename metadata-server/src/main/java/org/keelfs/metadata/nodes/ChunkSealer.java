@@ -5,8 +5,8 @@ import org.keelfs.register.Digest;
 import org.keelfs.wire.proto.MetadataProto.MoveChunkRequest;
 
 /**
- * Runs the seals of the metadata server, apart from its executor. A sealer decides the contents of
- * all replicas, so no storage node may be one.
+ * Runs the metadata server's own seals, outside its executor. A sealer decides the contents of all
+ * replicas, so a storage node must never be one.
  */
 public interface ChunkSealer {
     /**

@@ -12,14 +12,17 @@ import org.keelfs.model.ChunkId;
  */
 final class MissedChunks {
     /**
-     * @param sinceNs when the server last learned of it
+     * @param sinceNs when the server last learned of a missed write to the chunk
      * @param atNs when the chunk is to be compared
      */
     private record Due(long sinceNs, long atNs, MissReason reason) {}
 
     /** Why a replica may be behind, the most harmless reason first. */
     enum MissReason {
-        /** A write has met a change of the epoch, as after a snapshot. Nothing has failed. */
+        /**
+         * A write coincided with a change of epoch, for example after a snapshot. Nothing has
+         * failed.
+         */
         EPOCH_CHANGED,
         UNACKNOWLEDGED,
         /** The last comparison left the replica behind. */
@@ -35,8 +38,9 @@ final class MissedChunks {
     }
 
     /**
-     * Returns false when the list is full. A chunk keeps an earlier time of comparison, or checks
-     * in a loop would postpone its repair for good.
+     * Schedules a comparison of a chunk. Returns false if the list is full. A chunk that is already
+     * scheduled keeps the earlier time, because repeated checks would otherwise postpone its repair
+     * indefinitely.
      */
     boolean add(ChunkId chunk, long nowNs, long atNs, MissReason reason) {
         if (chunks.size() >= NodeTable.MISSED_CHUNKS_MAX && !chunks.containsKey(chunk)) {
@@ -80,7 +84,9 @@ final class MissedChunks {
                 .map(Map.Entry::getKey);
     }
 
-    /** A chunk that was added again after the begin of the comparison stays. */
+    /**
+     * Removes the compared chunks, except those that were added again after the comparison began.
+     */
     void onCompared(Predicate<ChunkId> compared, long beganNs) {
         chunks.entrySet()
                 .removeIf(

@@ -36,12 +36,12 @@ public final class MissedWriteTracker {
     /** Rows of one step: some milliseconds. */
     private static final int STEP_ROWS = 512;
 
-    /** Sessions of one connection whose files are read. A mount has one. */
+    /** Maximum number of sessions per connection whose files are listed. A mount has one. */
     private static final int SESSIONS_MAX = 4;
 
     /**
-     * A client could drop its connection again and again. So 20,000 files a second are taken at
-     * most.
+     * Limits the intake to 20,000 files a second, because a client could drop its connection
+     * repeatedly.
      */
     private final TokenBuckets taken = new TokenBuckets(50_000, FILES_MAX);
 
@@ -92,7 +92,10 @@ public final class MissedWriteTracker {
         }
     }
 
-    /** A living mount names the writes itself. It may forget them when the result is complete. */
+    /**
+     * Records the missed writes that a live mount reports. The mount may forget them once the
+     * returned future completes.
+     */
     public CompletableFuture<Long> onReport(MountReport report) {
         if (report.getMissedCount() == 0) {
             return CompletableFuture.completedFuture(0L);
@@ -128,7 +131,7 @@ public final class MissedWriteTracker {
         nodes.all().forEach(node -> nodes.onMissed(node.row().id(), new ChunkId(0), nowNs));
     }
 
-    /** These sessions have lost their connection. They still have their leases. */
+    /** Handles sessions that have lost their connection but still hold their leases. */
     public void onSilent(List<SessionId> sessions) {
         if (sessions.size() > SESSIONS_MAX) {
             compareAll(clock.nanoTime());
@@ -149,7 +152,10 @@ public final class MissedWriteTracker {
         listChunks(NodeTable.MISSED_CHUNKS_MAX);
     }
 
-    /** The host of a shared block device has a lock on it, and no lease. */
+    /**
+     * The shared block devices that a session uses. They are found by its locks, because the host
+     * of such a device has a lock on it and no lease.
+     */
     private List<InodeId> sharedDevices(Tables tables, SessionId session) {
         return locks.used(session).stream()
                 .limit(NodeTable.MISSED_CHUNKS_MAX)

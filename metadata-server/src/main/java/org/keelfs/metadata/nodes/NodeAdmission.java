@@ -15,31 +15,37 @@ import org.keelfs.wire.NonVotingCodec;
 import org.keelfs.wire.proto.MetadataProto.RegisterNodeRequest;
 
 /**
- * Decides which node a store is when it registers (R12). Pure: the answer is a row for the store
- * that registers, or a reason to refuse it.
+ * Decides which node a store is when it registers (R12), so that a store which has lost data, or
+ * was restored from an old copy, cannot vote as if it were complete. Pure: the result is a row for
+ * the store that registers, or a reason to refuse it.
  */
 public final class NodeAdmission {
-    /* A known store is accepted with its votes when it is the store that the server last talked to.
-     * That needs three things. Its log is complete. Its list of starts has the start that
-     * registered last. And its log ends where the server knows, or later. An older copy lacks the
-     * start; a copy made after that start lacks the end of the log.
+    /*
+     * A known store is accepted with its votes if it is the store that the server last talked to.
+     * That requires three things: its log is complete, its list of starts contains the start that
+     * registered last, and its log ends at or after the position that the server knows. An older
+     * copy lacks the start; a copy made after that start lacks the end of the log.
      *
-     * An incomplete store keeps its number, so that its chunks can be copied back, but it is non-voting:
-     * it has no vote for replica sets from before the fresh epoch. The row keeps what it said of
-     * the store before. If that store comes back, it is non-voting only for the sets that were committed
-     * meanwhile: the other copy has voted for no others.
+     * An incomplete store keeps its number, so that its chunks can be copied back, but it is
+     * non-voting: it has no vote for replica sets from before the new epoch. The row remembers the
+     * store that was replaced. If that store comes back, it is non-voting only for the sets that
+     * were committed in its absence, because the other copy has voted for no others.
      *
-     * When a store has registered more recently than its row says, this server runs on an older
-     * copy of its own store. The store keeps its votes then.
+     * If a store has registered more recently than its row says, this server is running on an
+     * older copy of its own database, and the store keeps its votes.
      *
-     * A name keeps the rack and the host of its first registration, also for a new store. Otherwise a
-     * node could attract replicas by claiming to be in a place of its own. Only an administrator
-     * changes them, with `keelfs node accept`.
+     * A name keeps the rack and the host of its first registration, even for a new store.
+     * Otherwise a node could attract replicas by claiming a location of its own. Only an
+     * administrator changes them, with `keelfs node accept`.
      *
-     * A lost answer changes nothing: the store registers again and finds its own start in the row.
+     * A lost reply does no harm, because the store registers again and finds its own start in the
+     * row.
      */
 
-    /** Stores of one name that are not removed. One certificate must not fill the table. */
+    /**
+     * Maximum number of stores with one name, excluding removed ones, so that one certificate
+     * cannot fill the table.
+     */
     static final int STORES_MAX = 16;
 
     /** Replaced stores that a row remembers: an administrator may try several backups. */
@@ -52,26 +58,26 @@ public final class NodeAdmission {
         /** The process is connected, and its last heartbeat is recent. */
         ANSWERS,
         /**
-         * Its last heartbeat is recent, or this server has just started and it had no time to speak
-         * yet.
+         * The process's last heartbeat is recent, or this server has just started and the process
+         * has had no time to send one.
          */
         HEARD,
         SILENT
     }
 
     /**
-     * One store on record.
+     * A store that the server has a record of.
      *
-     * @param chunks of its last report
+     * @param chunks number of chunks in its last report
      */
     public record Known(NodeRow row, LastStart lastStart, long chunks) {}
 
-    /** The answer to the node. */
+    /** The reply to the node. */
     public sealed interface Answer {
         /**
-         * The node takes no part.
+         * The node is not admitted.
          *
-         * @param busy whether the reason may soon be over
+         * @param busy whether the reason may be temporary
          */
         record Refused(String reason, boolean busy) implements Answer {}
 
@@ -80,9 +86,10 @@ public final class NodeAdmission {
     }
 
     /**
-     * The record of a store that a lost part of the log has admitted under this number.
+     * Reconstructs the record of a store that was admitted under this number in a part of the log
+     * that has been lost.
      *
-     * @param all the stores on record, ascending by number
+     * @param all the recorded stores, ascending by number
      */
     public static Known former(NodeId id, RegisterNodeRequest request, List<Known> all) {
         return new Known(newRow(id, request, 0, all).withLogEnd(0), LastStart.SILENT, 0);
@@ -100,12 +107,12 @@ public final class NodeAdmission {
     }
 
     /**
-     * Decides.
+     * Decides whether to admit a store, and under which row.
      *
      * @param all every store that ever registered, ascending by number
      * @param certificate name in the certificate of the caller
-     * @param freshEpoch above all epochs drawn before
-     * @param lastNumber the last node number that may have been given out
+     * @param freshEpoch higher than all epochs allocated before
+     * @param lastNumber the last node number that may have been assigned
      */
     public static Answer decide(
             List<Known> all,
@@ -164,7 +171,10 @@ public final class NodeAdmission {
         return new Answer.Admitted(newRow(new NodeId(number), request, freshEpoch, all));
     }
 
-    /** Only the newest store counts: the setting may stay in the configuration. */
+    /**
+     * Whether the {@code new-store} setting permits another store. It must name the newest store,
+     * because an old setting may have been left in the configuration.
+     */
     private static boolean isAllowedBeside(Known newest, RegisterNodeRequest request) {
         return request.getNewStore() == newest.row.id().value();
     }
@@ -217,8 +227,8 @@ public final class NodeAdmission {
     }
 
     /**
-     * Whether the process on record registers again, and this server knows all of its past. A
-     * database that is an older copy does not.
+     * Whether the recorded process is registering again, and this server knows its whole history. A
+     * server that runs on an older copy of the database does not.
      */
     public static boolean resumes(NodeRow row, RegisterNodeRequest request) {
         return startOf(request) == row.lastStart()

@@ -5,14 +5,17 @@ import org.keelfs.base.Clock;
 
 /**
  * Holds back calls at the start of a term, until the storage nodes have registered. Nodes register
- * within a moment of each other. Meanwhile the late ones would look dead: they would get no chunks,
- * and the status would name them. Confined to the service's executor.
+ * within a moment of each other, but during that moment the late ones would look dead: they would
+ * get no chunks, and the status would report them. Confined to the service's executor.
  */
 public final class NodeArrival {
-    /** Time for the other nodes after most have registered. A dead node delays calls this long. */
+    /**
+     * How long to wait for the remaining nodes once a majority has registered. A dead node delays
+     * calls this long.
+     */
     private static final long OTHERS_NS = 400_000_000;
 
-    /** Time for most of the nodes. */
+    /** How long to wait for a majority of the nodes. */
     private static final long MOST_NS = 2_000_000_000;
 
     private final NodeTable nodes;

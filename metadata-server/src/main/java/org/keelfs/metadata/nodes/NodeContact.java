@@ -4,7 +4,11 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.rpc.RpcPeer;
 import org.keelfs.schema.NodeRow;
 
-/** Both directions between this server and a node. Confined to the service's executor. */
+/**
+ * The state of connectivity between this server and a node, in both directions: the node's
+ * connection to the server, and the server's probes of the node's port. Confined to the service's
+ * executor.
+ */
 final class NodeContact {
     /** One probe may fail because the node has just restarted. */
     private static final int FAILED_PROBES_MAX = 2;
@@ -21,17 +25,17 @@ final class NodeContact {
         return connection;
     }
 
-    /** Whether the node's connection has ended, and no new one has come. */
+    /** Whether the node's connection has closed and has not been replaced. */
     boolean isClosed() {
         return closed;
     }
 
-    /** Whether the node does not answer at its port. */
+    /** Whether the node does not respond at its port. */
     boolean isUnreachable() {
         return failedProbes >= FAILED_PROBES_MAX;
     }
 
-    /** A new process may listen at another port. */
+    /** Resets the state, because a new process may listen at another port. */
     void onRegistered() {
         closed = false;
         failedProbes = 0;

@@ -34,7 +34,7 @@ public final class NodeLinks {
     private record NodeClient(String host, int port, RpcClient client) {}
 
     /**
-     * @param subject this server, as capabilities name it
+     * @param subject this server's identity, as capabilities name it
      */
     public NodeLinks(
             Function<NodeRow, RpcClient> connect,
@@ -47,19 +47,19 @@ public final class NodeLinks {
         this.subject = subject;
     }
 
-    /** This server, as capabilities name it. */
+    /** This server's identity, as capabilities name it. */
     public ByteString subject() {
         return subject;
     }
 
-    /** {@link ChunkSealer#seal}. */
+    /** See {@link ChunkSealer#seal}. */
     public CompletableFuture<Digest> seal(MoveChunkRequest plan) {
         return sealer.seal(plan);
     }
 
     /**
-     * Sends operations on sectors to a node. The answers are in their order. Without a good answer
-     * the list is empty.
+     * Sends sector operations to a node. The replies are in the order of the operations. The list
+     * is empty if no valid reply arrives.
      */
     public CompletableFuture<List<SectorAnswer>> ask(
             NodeId id,

@@ -7,12 +7,12 @@ import org.keelfs.model.NodeId;
 import org.keelfs.schema.NodeRow;
 
 /**
- * The names of storage nodes in messages and logs.
+ * Formats the names of storage nodes for messages and logs.
  *
- * @param rows of all stores, also the removed ones
+ * @param rows the rows of all stores, including removed ones
  */
 public record NodeNames(List<NodeRow> rows) {
-    /** Call it on the executor of the table. */
+    /** Takes the names from a table. Must be called on that table's executor. */
     public static NodeNames in(NodeTable table) {
         return new NodeNames(table.all().stream().map(NodeTable.Node::row).toList());
     }

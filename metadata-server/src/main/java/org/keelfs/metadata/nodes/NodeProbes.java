@@ -15,11 +15,12 @@ import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.NodeProto.SectorBatchRequest;
 
 /**
- * Calls each live node at its port with an empty frame. Heartbeats go the other way, so they pass a
- * firewall that keeps all mounts out. Confined to the service's executor.
+ * Checks that each live node is reachable, by sending an empty request to its port. Heartbeats
+ * cannot show this: they travel from the node to the server, and so pass a firewall that keeps all
+ * mounts out. Confined to the service's executor.
  */
 public final class NodeProbes {
-    /** Longer than the pause of a connection between two attempts. */
+    /** Interval between rounds. It is longer than the pause between two connection attempts. */
     private static final long INTERVAL_NS = 3_000_000_000L;
 
     private static final long TIMEOUT_MS = 5_000;
@@ -48,7 +49,7 @@ public final class NodeProbes {
         }
     }
 
-    /** Asks all live nodes now. The result has those that answer. */
+    /** Probes all live nodes now, and returns those that respond. */
     public CompletableFuture<Set<NodeId>> answering() {
         Set<NodeId> answering = new HashSet<>();
         CompletableFuture<?>[] calls =

@@ -7,25 +7,26 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.wire.MessageLimits;
 
 /**
- * State of a storage node, as its heartbeats report it. The counts begin with the start of the
- * node.
+ * State of a storage node, as its heartbeats report it. The counters start at zero when the node
+ * starts.
  *
- * @param release its version; empty: the node has not told yet
- * @param fileSystemId equal for nodes that share a file system; 0: unknown
- * @param storedBytes of its replicas and fragments; null: the node has not reported them
- * @param chunks replicas that it has
- * @param trafficBytes sent and received
- * @param lastScrubMs end of the last complete scrub, milliseconds since 1970; 0: there was none
+ * @param release its version, or empty if it has not reported one yet
+ * @param fileSystemId equal for nodes that share a file system; 0 if unknown
+ * @param storedBytes size of its replicas and fragments, or null if it has not reported that
+ * @param chunks number of replicas that it has
+ * @param trafficBytes bytes sent and received
+ * @param lastScrubMs end of the last complete scrub, in milliseconds since 1970, or 0 if there was
+ *     none
  * @param damagedSectors sectors that were found damaged
- * @param repairedSectors those of them that are good again
+ * @param repairedSectors those of them that have been repaired
  * @param diskErrors reads that failed
  * @param diskFailing whether there were so many errors that the disk has to be replaced
- * @param diskStalledMs for which a call to the disk hangs; 0: none does
- * @param reserveLow whether its reserve has no room for further copies of frozen chunks
- * @param syncs times to sync its log
- * @param certificateUntilMs end of its certificate, milliseconds since 1970; 0: unknown
- * @param lastErrorMs time of the last error in its log, by its own clock; 0: none
- * @param unreadable some chunks with damaged sectors; null: the node has not told yet
+ * @param diskStalledMs how long a call to the disk has been hanging, or 0 if none is
+ * @param reserveLow whether its reserve has no space for further copies of frozen chunks
+ * @param syncs latencies of syncing its log
+ * @param certificateUntilMs expiry of its certificate, in milliseconds since 1970, or 0 if unknown
+ * @param lastErrorMs time of the last error in its log, by its own clock, or 0 if there was none
+ * @param unreadable some chunks with damaged sectors, or null if it has not reported them yet
  */
 public record NodeReport(
         String release,
@@ -46,7 +47,7 @@ public record NodeReport(
         long certificateUntilMs,
         long lastErrorMs,
         @Nullable Set<ChunkId> unreadable) {
-    /** Of a node that has just started. */
+    /** The report of a node that has just started. */
     public static NodeReport started(long totalBytes, long freeBytes, long chunks) {
         return new NodeReport(
                 "",
@@ -69,7 +70,7 @@ public record NodeReport(
                 null);
     }
 
-    /** Whether the node has told which sectors it cannot read. */
+    /** Whether the node has reported which sectors it cannot read. */
     boolean isComplete() {
         return unreadable != null;
     }

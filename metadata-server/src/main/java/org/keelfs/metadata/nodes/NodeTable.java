@@ -38,7 +38,12 @@ import org.keelfs.wire.proto.MetadataProto.Replica;
 import org.keelfs.wire.proto.MetadataProto.Revocation;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
 
-/** The storage nodes, as recorded and as last heard. Confined to the service's executor. */
+/**
+ * Everything that the server knows about the storage nodes: their recorded rows, combined with
+ * their latest heartbeats and probes. From this the table determines which nodes are alive, which
+ * may have missed writes and so need their replicas compared, and which nodes get new chunks.
+ * Confined to the service's executor.
+ */
 public final class NodeTable {
     /** Chunks that are listed for one node. With more, all of its replicas are compared. */
     public static final int MISSED_CHUNKS_MAX = 4_096;
@@ -49,7 +54,10 @@ public final class NodeTable {
     /** Heartbeats that may be missing: one lost, one late. */
     private static final int MISSED_MAX = 3;
 
-    /** A seal waits for about five syncs of a member. */
+    /**
+     * Median sync latency above which a node is slow. A seal waits for about five syncs of a
+     * member.
+     */
     private static final long SLOW_SYNC_NS = 500_000_000;
 
     /** With less free space a node refuses a large write. */
@@ -58,18 +66,25 @@ public final class NodeTable {
     /** A new replica counts as load for about this many heartbeats. */
     private static final double LOAD_DECAY = 0.9;
 
-    /** Mounts that write to a chunk bring a node that comes back up to date by themselves. */
+    /**
+     * Delay before a returning node is compared. Mounts that write to a chunk bring such a node up
+     * to date by themselves.
+     */
     private static final long SETTLE_NS = TimeUnit.SECONDS.toNanos(10);
 
     private static final long COMPARE_NS = TimeUnit.DAYS.toNanos(1);
 
-    /** Pause before the next comparison of a replica that did not answer or stayed behind. */
+    /**
+     * Pause before the next comparison of a replica that did not respond or is still out of date.
+     */
     static final long RETRY_NS = TimeUnit.SECONDS.toNanos(30);
 
     /** A running node has this long to find a new leader, also if its heartbeats are quick. */
     private static final long FIND_LEADER_NS = TimeUnit.SECONDS.toNanos(5);
 
-    /** For each node, so much of a term goes to handshakes and to the reclaims of mounts. */
+    /**
+     * Time per node that the start of a term spends on handshakes and on the reclaims of mounts.
+     */
     private static final long HANDSHAKE_NS = TimeUnit.MILLISECONDS.toNanos(250);
 
     private static final long CROWDED_NS_MAX = TimeUnit.MINUTES.toNanos(2);
@@ -77,8 +92,8 @@ public final class NodeTable {
     private final long silenceNs;
 
     /**
-     * Time of this server's start, or of the end of its last standstill. Silence before does not
-     * count: heartbeats could not be read.
+     * Time of this server's start, or of the end of its last pause. Heartbeats that were missed
+     * before then are ignored, because the server could not have read them.
      */
     private long listensSinceNs;
 
@@ -93,7 +108,7 @@ public final class NodeTable {
     private List<Revocation> revocations = List.of();
 
     /**
-     * When the replicas of a node are compared with the others next.
+     * When the replicas of a node are next compared with the others.
      *
      * @param wasAway whether it may have missed writes. A new store has missed nothing
      */
@@ -109,7 +124,7 @@ public final class NodeTable {
         private long heardNs;
         private Comparison next;
 
-        /** Begin of a complete comparison that the row does not have yet. */
+        /** Start time of a completed comparison that is not yet recorded in the row. */
         private @Nullable Long comparedNs;
 
         private double load;
@@ -129,7 +144,10 @@ public final class NodeTable {
             return next.wasAway || !missed.isEmpty();
         }
 
-        /** The same for some of its chunks. */
+        /**
+         * Whether the node was away, or may have missed writes to a chunk that matches the
+         * predicate.
+         */
         public boolean mayBeBehind(Predicate<ChunkId> counts) {
             return next.wasAway || missed.hasAny(counts);
         }
@@ -138,17 +156,20 @@ public final class NodeTable {
             return next.wasAway || missed.hasFailure();
         }
 
-        /** For how long its disk hangs; 0 also when the process has ended. */
+        /** How long its disk has been hanging. Returns 0 if the process has terminated. */
         public long diskStalledMs() {
             return contact.isClosed() ? 0 : report.diskStalledMs();
         }
 
-        /** Replicas that did not answer their last comparison, or stayed behind. */
+        /**
+         * Number of replicas that did not respond to their last comparison, or are still out of
+         * date.
+         */
         public long unrepairedChunks() {
             return missed.unrepaired();
         }
 
-        /** Whether it does not answer this server at its port. */
+        /** Whether the node does not respond to this server at its port. */
         public boolean isUnreachable() {
             return contact.isUnreachable();
         }
@@ -175,7 +196,7 @@ public final class NodeTable {
             return clock;
         }
 
-        /** Times to sync its log, of the last half minute to a minute. */
+        /** Latencies of syncing its log, over the last 30 to 60 seconds. */
         public Latencies recentSyncs() {
             return syncs.read();
         }
@@ -210,7 +231,7 @@ public final class NodeTable {
         tickedNs = nowNs;
     }
 
-    /** Updates a registered node, before the node gets its answer. */
+    /** Updates a registered node, before the reply is sent to it. */
     public void onRegistered(NodeRow row, long totalBytes, long freeBytes, long nowNs) {
         boolean known = nodes.containsKey(row.id());
         Node node = nodes.computeIfAbsent(row.id(), _ -> new Node(row));
@@ -224,7 +245,10 @@ public final class NodeTable {
         node.bytesPerSecond = 0;
     }
 
-    /** The same for the process on record, which goes on with the comparisons of its row. */
+    /**
+     * Updates a node whose recorded process has registered again. It keeps the comparison schedule
+     * from its row.
+     */
     public void onResumed(Node node, NodeRow row, long totalBytes, long freeBytes, Clock clock) {
         long nowNs = clock.nanoTime();
         boolean wasAway =
@@ -270,7 +294,7 @@ public final class NodeTable {
         return true;
     }
 
-    /** This connection has ended. */
+    /** Notes that this connection has closed. */
     public void onDisconnected(RpcPeer connection) {
         for (Node node : nodes.values()) {
             if (connection.equals(node.contact.connection())) {
@@ -279,7 +303,9 @@ public final class NodeTable {
         }
     }
 
-    /** A node that answers again has missed the writes in between. */
+    /**
+     * Records the result of a probe. A node that responds again has missed the writes in between.
+     */
     void onProbed(NodeId id, boolean answered, long nowNs) {
         Node node = nodes.get(id);
         if (node != null && (answered || !isCrowded(nowNs))) {
@@ -352,7 +378,8 @@ public final class NodeTable {
 
     private NodeAdmission.LastStart lastStart(Node node, RpcPeer asking, long nowNs) {
         if (!isHeard(node.row.id(), nowNs)) {
-            // Running nodes have no time to report when this server starts or stood still.
+            // Running nodes have had no time to report if this server has just started or was
+            // paused.
             return nowNs - listensSinceNs < silenceNs
                     ? NodeAdmission.LastStart.HEARD
                     : NodeAdmission.LastStart.SILENT;
@@ -368,7 +395,7 @@ public final class NodeTable {
         boolean fails = report.diskFailing() && !node.report.diskFailing();
         long before = node.report.trafficBytes();
         if (report.diskStalledMs() > 0) {
-            // A node whose disk hangs is as good as dead, so its silence goes on.
+            // A node whose disk hangs is effectively dead, so it still counts as unresponsive.
             node.heardNs = nowNs - Math.max(silenceNs, nowNs - node.heardNs);
             node.report = report;
             return fails;
@@ -400,7 +427,7 @@ public final class NodeTable {
         return nodes.values();
     }
 
-    /** Whether all these nodes have told which sectors they cannot read. */
+    /** Whether all these nodes have reported which sectors they cannot read. */
     public boolean haveReported(ReplicaSet members) {
         return members.nodes().stream().allMatch(id -> reportOf(id).isComplete());
     }
@@ -415,13 +442,13 @@ public final class NodeTable {
         return node == null ? NodeReport.started(0, 0, 0) : node.report;
     }
 
-    /** Whether the node's last heartbeat is recent, and its connection has not ended. */
+    /** Whether the node's last heartbeat is recent, and its connection has not closed. */
     public boolean isAlive(NodeId id, long nowNs) {
         Node node = nodes.get(id);
         return node != null && !node.contact.isClosed() && isHeard(id, nowNs);
     }
 
-    /** Whether the node is alive and answers at its port. Only then its replicas count. */
+    /** Whether the node is alive and responds at its port. Only then are its replicas available. */
     public boolean answers(NodeId id, long nowNs) {
         Node node = nodes.get(id);
         return node != null && !node.isUnreachable() && isAlive(id, nowNs);
@@ -440,8 +467,8 @@ public final class NodeTable {
     }
 
     /**
-     * Whether heartbeats and probes may still wait behind the first calls of a term. A late one
-     * must not cost a comparison of hours.
+     * Whether heartbeats and probes may still be queued after the first calls of a term. A late one
+     * must not trigger a comparison that takes hours.
      */
     private boolean isCrowded(long nowNs) {
         return nodes.size() > COMPARED_TOGETHER
@@ -492,7 +519,8 @@ public final class NodeTable {
     }
 
     /**
-     * Whether the chunks of a dead mount are still being listed. Each node may be behind meanwhile.
+     * Sets whether the chunks of a dead mount are still being listed. Until that is done, any node
+     * may be out of date.
      */
     void setListing(boolean isListing) {
         nodes.values().forEach(node -> node.missed.setIncomplete(isListing));
@@ -508,13 +536,13 @@ public final class NodeTable {
                                         && node.missed.isLong(nowNs));
     }
 
-    /** The replicas of these nodes were compared from this time on. */
+    /** Records a finished comparison of these nodes' replicas, which began at the given time. */
     public void onCompared(Set<NodeId> compared, long beganNs) {
         for (Node node : nodes.values()) {
             if (compared.contains(node.row.id())) {
                 node.missed.onCompared(_ -> true, beganNs);
             }
-            // The node may have been away again meanwhile.
+            // The node may have been away again during the comparison.
             if (compared.contains(node.row.id()) && beganNs - node.next.atNs >= 0) {
                 node.next = new Comparison(beganNs + COMPARE_NS, false);
                 node.comparedNs = beganNs;
@@ -527,12 +555,15 @@ public final class NodeTable {
         compareLater(id, chunk, nowNs, MissReason.UNACKNOWLEDGED);
     }
 
-    /** The same for a write that the node has refused because of its epoch. */
+    /**
+     * Schedules a comparison after a mount reports a write that the node refused because of its
+     * epoch.
+     */
     public void onEpochMissed(NodeId id, ChunkId chunk, long nowNs) {
         compareLater(id, chunk, nowNs, MissReason.EPOCH_CHANGED);
     }
 
-    /** A replica has not answered its comparison, or has stayed behind. */
+    /** Schedules another comparison of a replica that did not respond, or is still out of date. */
     public void onUnrepaired(NodeId id, ChunkId chunk, long nowNs) {
         compareLater(id, chunk, nowNs, MissReason.UNREPAIRED);
     }
@@ -543,7 +574,7 @@ public final class NodeTable {
         if (node == null || (chunk.value() != 0 && node.missed.add(chunk, nowNs, atNs, reason))) {
             return;
         }
-        // A comparison that begins later covers this chunk. An earlier one may be past it.
+        // A comparison that begins later covers this chunk. One that has begun may have passed it.
         if (!node.next.wasAway || nowNs - node.next.atNs > 0) {
             node.next = new Comparison(atNs, true);
         }
@@ -570,17 +601,17 @@ public final class NodeTable {
                 .collect(Collectors.toUnmodifiableSet());
     }
 
-    /** The replicas of these chunks were compared from this time on. */
+    /** Records a finished comparison of these chunks' replicas, which began at the given time. */
     public void onChunksCompared(Set<ChunkId> compared, long beganNs) {
         nodes.values().forEach(node -> node.missed.onCompared(compared::contains, beganNs));
     }
 
-    /** The replicas of all chunks were compared from this time on. */
+    /** Records a finished comparison of all chunks' replicas, which began at the given time. */
     public void onAllChunksCompared(long beganNs) {
         nodes.values().forEach(node -> node.missed.onCompared(_ -> true, beganNs));
     }
 
-    /** The {@link #candidates} that are alive and have room. */
+    /** The {@link #candidates} that are alive and have free space. */
     public Set<NodeId> targets(long nowNs) {
         return candidates(nowNs).stream()
                 .filter(node -> node.alive() && node.hasRoom())
@@ -596,8 +627,8 @@ public final class NodeTable {
     }
 
     /**
-     * Nodes whose chunks must move: the {@link #lost} ones, and behind them those that an
-     * administrator drains.
+     * Nodes whose chunks must move: first the {@link #lost} ones, then those that an administrator
+     * is draining.
      */
     public Set<NodeId> leaving(long silentMs, Clock clock) {
         Set<NodeId> leaving = lost(silentMs, clock);
@@ -608,8 +639,8 @@ public final class NodeTable {
     }
 
     /**
-     * Removed and revoked nodes, and those that are silent for this long without announced
-     * maintenance.
+     * Removed and revoked nodes, and those that have been unresponsive for this long without
+     * announced maintenance.
      */
     public Set<NodeId> lost(long silentMs, Clock clock) {
         long nowNs = clock.nanoTime();
@@ -676,8 +707,8 @@ public final class NodeTable {
     }
 
     /**
-     * Nodes to which replicas may move. Of all stores under one certificate only the live one
-     * counts, or else the newest. So the replicas of a new chunk never share a certificate.
+     * Nodes to which replicas may move. Of all stores under one certificate only the live one, or
+     * else the newest, is included, so that the replicas of a new chunk never share a certificate.
      */
     public List<Candidate> candidates(long nowNs) {
         return candidates(node -> !isLastChoice(node), nowNs);
@@ -709,8 +740,9 @@ public final class NodeTable {
     }
 
     /**
-     * {@link Node#mayBeBehind} without the routine comparisons that follow a change of an epoch.
-     * They count when they are overdue, unless they wait behind the repair of another node.
+     * Like {@link Node#mayBeBehind}, but ignores the routine comparisons that follow a change of
+     * epoch. Those are included only when they are overdue and are not waiting for the repair of
+     * another node.
      */
     public boolean isCatchingUp(Node node, long nowNs) {
         return node.hasFailed()
@@ -722,14 +754,14 @@ public final class NodeTable {
                                                         && other.hasFailed()));
     }
 
-    /** Whether programs would notice a seal that waits for the disk of this node. */
+    /** Whether applications would notice a seal that waits for the disk of this node. */
     public boolean isSlow(NodeId id) {
         return nodes.get(id) instanceof Node node
                 && node.recentSyncs().quantileNs(0.5) > SLOW_SYNC_NS;
     }
 
     /**
-     * Whether the node has room for a copy of a frozen chunk. A copy for a trim may use its
+     * Whether the node has space for a copy of a frozen chunk. A copy for a trim may use its
      * reserve.
      */
     public boolean hasRoomToCopy(NodeId id, boolean forBytes) {
@@ -762,7 +794,10 @@ public final class NodeTable {
                 reuse(Placement.choose(all, last, replicas, seed).nodes(), preferred, seed));
     }
 
-    /** {@link FragmentPlacement#choose}. */
+    /**
+     * Chooses the nodes for the fragments of an erasure-coded chunk (pack) with {@link
+     * FragmentPlacement#choose}.
+     */
     public List<NodeId> choose(ErasureCode code, long seed, long nowNs) {
         List<Candidate> all = candidates(nowNs);
         return reuse(FragmentPlacement.choose(all, code, seed), all, seed);
@@ -779,7 +814,7 @@ public final class NodeTable {
         return copysets;
     }
 
-    /** The census has counted the node sets. */
+    /** Adopts the node sets that the census has counted. */
     public void onCounted(Copysets counted) {
         counted.inherit(copysets);
         copysets = counted;
@@ -806,7 +841,10 @@ public final class NodeTable {
         return nowNs - listensSinceNs < silenceNs && !haveAllReported();
     }
 
-    /** Like {@link #awaitsRegistrations}, but for a few seconds at most, since programs wait. */
+    /**
+     * Like {@link #awaitsRegistrations}, but for a few seconds at most, because applications are
+     * waiting.
+     */
     public boolean expectsReports(long nowNs) {
         return awaitsRegistrations(nowNs) && nowNs - listensSinceNs < FIND_LEADER_NS;
     }
@@ -828,7 +866,7 @@ public final class NodeTable {
                 .sum();
     }
 
-    /** Whether another store under the same certificate was begun later, and lives. */
+    /** Whether a newer store under the same certificate exists and is alive. */
     public boolean hasLaterStore(NodeId id, long nowNs) {
         Node old = nodes.get(id);
         return old != null
@@ -841,7 +879,7 @@ public final class NodeTable {
                                                 && isAlive(row.id(), nowNs));
     }
 
-    /** For each node that an administrator replaces the node that gets its chunks. */
+    /** Maps each node that an administrator is replacing to the node that gets its chunks. */
     public Map<NodeId, NodeId> replacements() {
         return nodes.values().stream()
                 .filter(node -> node.row.replacement() != 0)
@@ -850,7 +888,7 @@ public final class NodeTable {
                                 node -> node.row.id(), node -> new NodeId(node.row.replacement())));
     }
 
-    /** All nodes, with those that get no replicas any more. */
+    /** All nodes, including those that no longer get replicas. */
     public List<Candidate> allNodes(long nowNs) {
         return nodes.values().stream().map(node -> candidate(node, nowNs)).toList();
     }
@@ -868,7 +906,8 @@ public final class NodeTable {
     }
 
     /**
-     * A chunk or a pack is on its way to a node set. It counts as load of the nodes that join.
+     * Notes that a chunk or a pack is being placed on a node set. It adds to the load of the nodes
+     * that join.
      *
      * @param staying the members that have it already
      */

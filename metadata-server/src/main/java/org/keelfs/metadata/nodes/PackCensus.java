@@ -10,8 +10,9 @@ import org.keelfs.metadata.placement.FragmentPlacement;
 import org.keelfs.model.NodeId;
 
 /**
- * The part of {@link ReplicaCensus} that counts how many packs have their fragments on which nodes.
- * Confined to the service's executor.
+ * The part of {@link ReplicaCensus} that covers erasure-coded chunks (packs): how many have their
+ * fragments on which nodes, and how many are degraded or unreadable. A pack has k data and m parity
+ * fragments. Confined to the service's executor.
  */
 public final class PackCensus {
     private final CensusCount counted;
@@ -28,13 +29,13 @@ public final class PackCensus {
         return NodeSetShare.sum(counted.packs, which);
     }
 
-    /** Packs that miss fragments on the nodes that answer, readable or not. */
+    /** Number of packs, readable or not, that lack some fragments on the responsive nodes. */
     public long incomplete() {
         Set<NodeId> answering = answering();
         return count(each -> each.left(answering::contains) < each.size());
     }
 
-    /** Packs with fewer than k good fragments on the nodes that answer. */
+    /** Number of packs with fewer than k good fragments on the responsive nodes. */
     public long unreadable() {
         Set<NodeId> answering = answering();
         return count(each -> each.left(answering::contains) < each.nodeSet().dataFragments());

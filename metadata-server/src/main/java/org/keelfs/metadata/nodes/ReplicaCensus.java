@@ -21,9 +21,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Counts, again and again, how many chunks have their replicas on which nodes ({@link
- * CensusCount}). The result is combined with the live nodes when a caller asks. Confined to the
- * service's executor.
+ * Periodically counts how many chunks have their replicas on which nodes ({@link CensusCount}).
+ * Each query combines the last count with the nodes that are alive now, to tell for example how
+ * many chunks lack replicas, or what the removal of a node would lose. Confined to the service's
+ * executor.
  */
 public final class ReplicaCensus {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaCensus.class);
@@ -32,7 +33,8 @@ public final class ReplicaCensus {
     private static final long PAUSE_NS = 5_000_000_000L;
 
     /**
-     * A pause is also this many times as long as the count: release 0.1.0 made any number of sets.
+     * The pause is also at least this multiple of the count's duration, because release 0.1.0
+     * created an unbounded number of node sets.
      */
     private static final int PAUSE_FACTOR = 20;
 
@@ -65,7 +67,7 @@ public final class ReplicaCensus {
     private long dueNs;
     private @Nullable Shortage shortage;
 
-    /** The sums for the status, and the nodes that answered then. */
+    /** The totals for the status, and the responsive nodes for which they were computed. */
     private record Shortage(
             Set<NodeId> answering,
             SortedMap<Short, Long> chunks,
@@ -76,7 +78,7 @@ public final class ReplicaCensus {
     private boolean complete;
 
     /**
-     * @param thread runs the counts, so that programs do not wait for them
+     * @param thread runs the counts, so that applications do not wait for them
      */
     public ReplicaCensus(ServiceContext context, NodeTable nodes, Executor thread) {
         this.context = context;
@@ -176,12 +178,12 @@ public final class ReplicaCensus {
         return shortage().chunks;
     }
 
-    /** {@link PackCensus#incomplete}. */
+    /** See {@link PackCensus#incomplete}. */
     public long incompletePacks() {
         return shortage().incompletePacks;
     }
 
-    /** {@link PackCensus#unreadable}. */
+    /** See {@link PackCensus#unreadable}. */
     public long unreadablePacks() {
         return shortage().unreadablePacks;
     }
@@ -221,12 +223,12 @@ public final class ReplicaCensus {
         return NodeSetShare.sum(counted.chunks, which);
     }
 
-    /** The packs of the last count. */
+    /** The erasure-coded chunks (packs) of the last count. */
     public PackCensus packs() {
         return new PackCensus(counted, nodes, context.clock());
     }
 
-    /** As of the last count. */
+    /** The chunks whose replicas are needlessly close together, as of the last count. */
     public Crowded crowded() {
         return new Crowded(counted.crowdedRacks, counted.crowdedHosts);
     }

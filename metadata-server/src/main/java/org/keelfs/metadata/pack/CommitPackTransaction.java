@@ -6,7 +6,9 @@ import org.keelfs.metadata.layout.rules.PackRules;
 import org.keelfs.metadata.log.Transaction;
 import org.keelfs.schema.Tables;
 
-/** {@link PackRules#commit}. Answers the id of the pack. */
+/**
+ * Commits an erasure-coded chunk (pack) with {@link PackRules#commit}. Returns the id of the pack.
+ */
 public record CommitPackTransaction(PackRules rules, PackDraft draft, List<byte[]> hashes)
         implements Transaction<Long> {
     @Override

@@ -26,9 +26,13 @@ import org.keelfs.wire.proto.PackProto.CommitPackRequest;
 import org.keelfs.wire.proto.PackProto.OpenPackRequest;
 import org.keelfs.wire.proto.PackProto.PackGrant;
 
-/** Answers the calls of sessions about packs. Confined to the service's executor. */
+/**
+ * Handles the calls with which sessions open, begin and commit erasure-coded chunks (packs). It
+ * checks the session's permissions and leaves the work to {@link Packing}. Confined to the
+ * service's executor.
+ */
 public record PackService(SessionGate gate, SessionService sessions, Packing packing) {
-    /** Adds the calls that this service answers. */
+    /** Adds the calls that this service handles. */
     public void addTo(RpcRoutes routes) {
         routes.add(Rpcs.OPEN_PACK, this::open);
         routes.add(Rpcs.BEGIN_PACK, this::begin);
@@ -94,7 +98,7 @@ public record PackService(SessionGate gate, SessionService sessions, Packing pac
                 session.id(), session.volume(), session.subject(), session.rights());
     }
 
-    /** A refusal is an answer with an errno. */
+    /** Sends the result of a call. A refusal is sent as a normal reply with an errno. */
     private static <R extends Message> void answer(
             RpcRequest rpc, Rpc<?, R> type, Supplier<CompletableFuture<R>> call) {
         CallAnswers.send(

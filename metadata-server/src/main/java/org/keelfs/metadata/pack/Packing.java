@@ -47,8 +47,10 @@ import org.keelfs.wire.proto.PackProto.BeginPackRequest;
 import org.keelfs.wire.proto.PackProto.PackGrant;
 
 /**
- * Drives {@link PackDrafts} and {@link PackRules} for the calls of sessions. Refusals are {@link
- * FsException}s. Confined to the service's executor.
+ * The server's side of creating and reading erasure-coded chunks (packs). To begin a pack, it
+ * chooses nodes and issues capabilities for the fragments; once the session has written them, it
+ * commits the pack. It drives {@link PackDrafts} and {@link PackRules}, and refuses a call with an
+ * {@link FsException}. Confined to the service's executor.
  */
 public final class Packing {
     private final ServiceContext context;
@@ -79,12 +81,12 @@ public final class Packing {
         this.issuer = issuer;
     }
 
-    /** {@link PackDrafts#isPending}. */
+    /** See {@link PackDrafts#isPending}. */
     public boolean isPending(ChunkId id) {
         return drafts.isPending(id);
     }
 
-    /** Answers OPEN_PACK. The session may read the file. */
+    /** Handles OPEN_PACK. The caller has checked that the session may read the file. */
     public PackGrant open(Layouts.Asker asker, ChunkPosition at, long pack) {
         PackRow row =
                 log.read(
@@ -117,7 +119,7 @@ public final class Packing {
     }
 
     /**
-     * Answers a BEGIN_PACK that only checks. EBUSY means that the nodes suffice, and only a pending
+     * Handles a BEGIN_PACK that only checks. EBUSY means that the nodes suffice, and only a pending
      * restore is in the way.
      */
     public void requireNodes(ErasureCode code) {
@@ -129,7 +131,7 @@ public final class Packing {
         return nodes.choose(code, seed, context.clock().nanoTime());
     }
 
-    /** Answers BEGIN_PACK. The session reaches the file. */
+    /** Handles BEGIN_PACK. The caller has checked that the session may access the file. */
     public CompletableFuture<PackGrant> begin(
             Layouts.Asker asker, ChunkPosition at, BeginPackRequest request) {
         if (request.getRenew() != 0) {
@@ -219,7 +221,10 @@ public final class Packing {
                 });
     }
 
-    /** A pack in an empty position changes the file. So no other mount may cache it. */
+    /**
+     * Requires the WRITE lease for a pack at an empty position. Such a pack changes the file, so no
+     * other mount may be caching it.
+     */
     private void requireWriter(Layouts.Asker asker, ChunkPosition at, @Nullable ChunkId chunk) {
         FsException.require(
                 chunk != null || leases.held(asker.session(), at.inode()).mode() == LeaseMode.WRITE,
@@ -228,8 +233,8 @@ public final class Packing {
     }
 
     /**
-     * A packer can give any fingerprint to any bytes. So only the role root shares packs among
-     * certificates.
+     * Scopes a fingerprint to the packer. A packer can claim any fingerprint for any data, so only
+     * the role root shares packs across certificates.
      */
     private static PackForm scoped(Layouts.Asker asker, PackForm form) {
         if (form.fingerprint().length == 0) {
@@ -251,7 +256,10 @@ public final class Packing {
         return draft;
     }
 
-    /** Answers COMMIT_PACK, when the record is synced. The session reaches the file. */
+    /**
+     * Handles COMMIT_PACK, and completes when the record is synced. The caller has checked that the
+     * session may access the file.
+     */
     public CompletableFuture<Long> commit(
             Layouts.Asker asker, ChunkPosition at, long pack, List<byte[]> hashes) {
         var key = new Commit(asker.session(), at, pack);
@@ -301,7 +309,10 @@ public final class Packing {
         discard(drafts.endWithout(leases::isOpen));
     }
 
-    /** If the record fails, the reports of the nodes find the fragments. */
+    /**
+     * Marks the fragments of abandoned drafts for deletion. If that record fails, the nodes'
+     * reports will reveal the fragments.
+     */
     private void discard(List<PackDraft> ended) {
         List<Fragment> fragments =
                 ended.stream().flatMap(draft -> draft.newFragments().stream()).toList();

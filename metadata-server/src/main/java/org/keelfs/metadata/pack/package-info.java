@@ -1,4 +1,6 @@
-/** Begins and commits packs, and gives out the capabilities of their fragments. */
+/**
+ * Begins and commits erasure-coded chunks (packs), and issues the capabilities for their fragments.
+ */
 @NullMarked
 package org.keelfs.metadata.pack;
 

@@ -24,12 +24,15 @@ import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.MessageLimits;
 
-/** Tells the rights of hosts and people from their rows. Valid during one read of the tables. */
+/**
+ * Derives the permissions of hosts and users in a volume from their rows. Valid during one read of
+ * the tables.
+ */
 public final class Accounts {
     private final Tables tables;
     private final PeopleTables rows;
 
-    /** Read at the first need: hosts need none. */
+    /** Loaded on first use, because checks of hosts do not need it. */
     private @Nullable Map<String, Long> revokedUntilMs;
 
     public Accounts(Tables tables) {
@@ -51,13 +54,13 @@ public final class Accounts {
         }
     }
 
-    /** The rights of a certificate's holder in a volume. Null: the holder has none. */
+    /** The permissions of a certificate's holder in a volume, or null if it has none. */
     public @Nullable SessionRights rightsOf(PeerIdentity holder, VolumeRow volume) {
         if (holder.role() == Role.PERSON) {
             PersonRow person = personOf(holder);
             return person == null ? null : rightsOf(person, volume);
         }
-        // A certificate that names a former volume is not good for a new volume of that name.
+        // A certificate that names a removed volume is not valid for a new volume of that name.
         boolean former =
                 !holder.volumes().isEmpty()
                         && holder.issuedMs() <= tables.removedVolumes().removedMs(volume.name());
@@ -67,8 +70,8 @@ public final class Accounts {
     }
 
     /**
-     * The volume as this holder may see it, or null. A person gets her key slot in the place of the
-     * keyring, which would let her guess the volume's password.
+     * The volume as this holder may see it, or null. Users get their own key slot instead of the
+     * keyring, which would let them guess the volume's password.
      */
     public @Nullable VolumeRow visible(PeerIdentity holder, VolumeRow volume) {
         if (holder.role() != Role.ADMIN && rightsOf(holder, volume) == null) {
@@ -100,7 +103,8 @@ public final class Accounts {
     }
 
     /**
-     * The user whose certificate this is. Null: she is removed or disabled, or the login is void.
+     * The user whose certificate this is. Returns null if the user is removed or disabled, or the
+     * login is no longer valid.
      */
     @Nullable PersonRow personOf(PeerIdentity holder) {
         PersonRow person = rows.person(holder.user());
@@ -112,7 +116,10 @@ public final class Accounts {
         return valid ? person : null;
     }
 
-    /** The highest role that she or one of her groups has, with her ids. Null: there is no role. */
+    /**
+     * The highest role of the user or any of the user's groups, with the user's ids. Returns null
+     * if there is no role.
+     */
     @Nullable SessionRights rightsOf(PersonRow person, VolumeRow volume) {
         MemberRow member = memberOf(person, volume);
         VolumeRole highest = member == null ? roleOf(person.name(), volume) : member.role();
@@ -141,13 +148,13 @@ public final class Accounts {
         return volume.isPrivate() ? null : rows.role(name, volume.name());
     }
 
-    /** Her row in a private volume, or null. */
+    /** The user's membership in a private volume, or null. */
     @Nullable MemberRow memberOf(PersonRow person, VolumeRow volume) {
         MemberRow member = volume.isPrivate() ? rows.member(volume.id(), person.name()) : null;
         return member != null && member.account().equals(person.account()) ? member : null;
     }
 
-    /** The highest generation that a private volume ever had, also before a restore. */
+    /** The highest key generation that a private volume ever had, including before a restore. */
     int lastGeneration(VolumeOwner owner) {
         return Math.clamp(
                 revokedUntilMs(owner.revocation()),
@@ -161,13 +168,14 @@ public final class Accounts {
         return owner != null && lastGeneration(owner) > owner.generation();
     }
 
-    /** Whether a person with a right in the volume has a key slot that she may use. */
+    /** Whether a user who has permissions in the volume also has a usable key slot. */
     boolean hasKey(String user, VolumeRow volume) {
         return volume.isPrivate() ? !hasOldKeys(volume) : rows.slot(user, volume.name()) != null;
     }
 
     /**
-     * A certificate with an account never falls back to the role root: a restore may lose its row.
+     * The permissions of a host, or null. A certificate with an account never falls back to the
+     * role root, because a restore may have lost its row.
      */
     @Nullable SessionRights rightsOfHost(String name, String account) {
         HostRow host = rows.host(name);
@@ -181,7 +189,9 @@ public final class Accounts {
         return revokedUntilMs(PeerIdentity.nameOfPerson(person.name())) >= person.enabledMs();
     }
 
-    /** Certificates of this name are refused up to this time of issue; -1: none is. */
+    /**
+     * The issue time up to which certificates of this name are refused, or -1 if none is revoked.
+     */
     long revokedUntilMs(String commonName) {
         if (revokedUntilMs == null) {
             revokedUntilMs =

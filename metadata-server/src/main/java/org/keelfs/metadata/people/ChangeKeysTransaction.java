@@ -26,11 +26,11 @@ import org.keelfs.wire.proto.KeysProto.NewPrivateVolume;
 import org.keelfs.wire.proto.KeysProto.SetSlots;
 
 /**
- * Makes a private volume, or changes its key slots. The slots mean nothing to the server. A
- * repeated request finds its own slot, and changes nothing. Answers whether a new generation
+ * Creates a private volume, or changes its key slots. The slots are opaque to the server. A
+ * repeated request finds its own slot, and changes nothing. Returns whether a new key generation
  * begins.
  *
- * @param unique random; for the name of a new volume's revocation
+ * @param unique a random number for the name of a new volume's revocation
  * @param nowNs nanoseconds since 1970
  */
 public record ChangeKeysTransaction(
@@ -43,8 +43,8 @@ public record ChangeKeysTransaction(
     private static final int VOLUMES_MAX = MessageLimits.VOLUMES_MAX * 9 / 10;
 
     /**
-     * Revocations stay for ever. So one owner may cause only this many, and all owners half of the
-     * table.
+     * Maximum number of revocations that one owner may cause, because revocations are kept forever.
+     * All owners together may fill half of the table.
      */
     private static final int OWN_REVOCATIONS_MAX = 100;
 
@@ -136,7 +136,10 @@ public record ChangeKeysTransaction(
         return RevocationRow.OF_KEYS + Integer.toUnsignedString(owner.uid()) + ":";
     }
 
-    /** The owner's own slot stays, because her recovery code may still open it. */
+    /**
+     * Stores an offer for the owner. The owner's own slot is kept, because the owner's recovery
+     * code may still open it.
+     */
     private void offer(Tables tables, Members.AskingMember giver) {
         int volume = giver.volume().id();
         MemberRow owner =
@@ -188,7 +191,7 @@ public record ChangeKeysTransaction(
                     "a private volume has up to %d members beside its owner"
                             .formatted(MessageLimits.VOLUME_MEMBERS_MAX));
         }
-        // No revocation may ever be refused: each member needs a generation that is left.
+        // Revoking a member must never fail, so one unused generation must remain for each member.
         if (next.getGeneration() + others > MessageLimits.GENERATIONS_MAX) {
             throw usedUp();
         }
@@ -248,8 +251,8 @@ public record ChangeKeysTransaction(
     }
 
     /**
-     * Gives the nodes the highest generation. The first grant makes the row, so a revocation never
-     * lacks room for it.
+     * Records the highest generation in a revocation row, which the nodes keep too. The first grant
+     * creates the row, so that revoking a member never fails for lack of space in the table.
      */
     private void keepGeneration(Tables tables, VolumeOwner owner, int generation) {
         List<RevocationRow> all = tables.revocations();
@@ -269,7 +272,7 @@ public record ChangeKeysTransaction(
         }
         if (kept == null || kept.untilMs() < generation) {
             tables.putRevocation(new RevocationRow(owner.revocation(), generation));
-            // Any other value makes the nodes fetch the list.
+            // Any change of this value makes the nodes fetch the list.
             tables.addTo(Counter.REVOKED_MS, 1);
         }
     }

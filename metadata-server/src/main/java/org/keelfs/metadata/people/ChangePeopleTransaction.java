@@ -13,15 +13,16 @@ import org.keelfs.schema.Tables;
 import org.keelfs.wire.proto.PeopleProto.ChangePeopleRequest;
 
 /**
- * Carries out an administrator's order about users, groups, roles or hosts.
+ * Carries out an administrator's request to change users, groups, roles or hosts.
  *
- * @param account for a new user; or that of the connected host of this name, else null
+ * @param account the account for a new user, or that of the connected host of this name; otherwise
+ *     null
  * @param nowMs milliseconds since 1970
  */
 public record ChangePeopleTransaction(
         ChangePeopleRequest request, @Nullable String account, long nowMs)
         implements Transaction<Boolean> {
-    /** The rights of a host. EINVAL unless its role and its ids fit together. */
+    /** The permissions of a host. Throws EINVAL unless its role and its ids are consistent. */
     public static SessionRights hostRights(VolumeRole role, IdRanges uids, IdRanges gids) {
         if (role == VolumeRole.ROOT) {
             if (!uids.equals(IdRanges.NONE) || !gids.equals(IdRanges.NONE)) {

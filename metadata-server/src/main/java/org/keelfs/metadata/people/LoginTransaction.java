@@ -18,20 +18,21 @@ import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.LoginRequest;
 
 /**
- * Records a login, and the new password and wallet that it may bring. EACCES for a disabled user.
+ * Records a login, and the new password and wallet that it may carry. Fails with EACCES for a
+ * disabled user.
  *
- * @param checked the hash that the caller has shown a proof of
+ * @param checked the hash against which the caller's proof was verified
  * @param nowMs milliseconds since 1970
  */
 public record LoginTransaction(LoginRequest request, byte[] checked, long nowMs)
         implements Transaction<LoginTransaction.LoggedIn> {
-    /** Recovery codes of one user that work. Each reset of her password can add one. */
+    /** Maximum number of valid recovery codes per user. Each password reset can add one. */
     private static final int COPIES_MAX = 8;
 
     /**
-     * @param holder for her certificate
-     * @param hasPassword false: she has shown her token, and has set no password yet
-     * @param otherCopy the recovery copy that she has asked for, or empty
+     * @param holder the identity for the user's certificate
+     * @param hasPassword false if the user logged in with a token and has not set a password yet
+     * @param otherCopy the recovery copy that the user requested, or empty
      */
     public record LoggedIn(
             PeerIdentity holder, byte[] wallet, boolean hasPassword, ByteString otherCopy) {}
@@ -69,8 +70,8 @@ public record LoginTransaction(LoginRequest request, byte[] checked, long nowMs)
     }
 
     /**
-     * Returns the time of issue for her next certificate. Users leave half of the revocations to
-     * administrators.
+     * Revokes the user's logins, and returns the issue time for the next certificate. Users may
+     * fill only half of the revocation table; the rest is reserved for administrators.
      */
     private static long endLogins(Tables tables, PersonRow person, long untilMs) {
         String name = PeerIdentity.nameOfPerson(person.name());

@@ -14,8 +14,9 @@ import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
 
 /**
- * Finds the sessions that have a right which their holder has lost. A session knows only the hash
- * of its holder, and may have no connection. Valid during one read of the tables.
+ * Finds the sessions that still have a permission which their holder has lost. Holders are matched
+ * by hash, because a session knows only the hash of its holder and may have no connection. Valid
+ * during one read of the tables.
  */
 final class LostRights {
     private final Tables tables;
@@ -46,7 +47,7 @@ final class LostRights {
         return present == null || !present.includes(session.rights());
     }
 
-    /** Whether the session is of this user. */
+    /** Whether the session belongs to this user. */
     boolean isOf(Session session, String user) {
         PersonRow person = persons.get(session.subject());
         return person != null && person.name().equals(user);

@@ -15,12 +15,12 @@ import org.keelfs.wire.RightsCodec;
 import org.keelfs.wire.proto.KeysProto.ReadKeysReply;
 import org.keelfs.wire.proto.MetadataProto.NewestKeys;
 
-/** Answers the questions about private volumes. Valid during one read of the tables. */
+/** Looks up the members and key slots of private volumes. Valid during one read of the tables. */
 public final class Members {
     private final Tables tables;
     private final Accounts accounts;
 
-    /** A private volume, and the member who asks. */
+    /** A private volume, and the member who makes the request. */
     record AskingMember(VolumeRow volume, VolumeOwner owner, MemberRow own) {
         boolean isOwner() {
             return own.account().equals(owner.account());
@@ -57,7 +57,10 @@ public final class Members {
         return person == null ? null : accounts.memberOf(person, volume);
     }
 
-    /** ENOENT unless the caller is a member. She learns nothing about the volumes of others. */
+    /**
+     * Throws ENOENT unless the caller is a member, so that callers learn nothing about the volumes
+     * of others.
+     */
     AskingMember require(PeerIdentity caller, String name) {
         for (VolumeRow volume : tables.volumes()) {
             VolumeOwner owner = volume.owner();
@@ -69,7 +72,7 @@ public final class Members {
         throw new FsException(Errno.ENOENT, "you are no member of a private volume '" + name + "'");
     }
 
-    /** The reply without the mounts. Removed users are no members. */
+    /** Builds the reply, except for its list of mounts. Removed users are not listed as members. */
     ReadKeysReply.Builder describe(AskingMember asking) {
         VolumeOwner owner = asking.owner();
         var reply =

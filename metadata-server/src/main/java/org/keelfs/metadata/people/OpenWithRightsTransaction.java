@@ -11,11 +11,11 @@ import org.keelfs.schema.VolumeRow;
 import org.keelfs.security.tls.PeerIdentity;
 
 /**
- * Opens a session with the rights that its holder has at this place in the log. A volume without a
- * right looks like one that does not exist.
+ * Opens a session with the permissions that its holder has at this position in the log. A volume in
+ * which the holder has no permissions appears not to exist.
  *
- * @param mountId not to be changed
- * @param subject of the holder; not to be changed
+ * @param mountId must not be modified
+ * @param subject the holder's subject; must not be modified
  */
 public record OpenWithRightsTransaction(
         PeerIdentity holder, byte[] subject, String volume, byte[] mountId, int leaseTermMs)

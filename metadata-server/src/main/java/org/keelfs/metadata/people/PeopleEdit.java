@@ -34,15 +34,18 @@ import org.keelfs.wire.proto.PeopleProto.KeySlot;
  */
 final class PeopleEdit {
     /**
-     * Ids that were ever drawn or chosen stay taken. Drawn ones lie above those of useradd(8), and
-     * below its subordinate ids.
+     * The first automatically assigned id. Such ids lie above those of useradd(8), and below its
+     * subordinate ids. An id that was ever assigned or chosen is never reused.
      */
     private static final int FIRST_ID = 70_000;
 
-    /** The removal of a group and the search for lost rights read all users. */
+    /**
+     * Maximum number of users. Removing a group and searching for lost permissions both read all
+     * users.
+     */
     static final int USERS_MAX = 10_000;
 
-    /** A week: a new colleague may start on Monday. */
+    /** A login token is valid for a week, because a new colleague may not start until Monday. */
     private static final long TOKEN_MS = TimeUnit.DAYS.toMillis(7);
 
     private static final int PROOF_BYTES = 32;
@@ -86,8 +89,9 @@ final class PeopleEdit {
     }
 
     /**
-     * Ends her logins. Her wallet is lost with the password. Its recovery copies and her slots of
-     * private volumes stay. A disabled user stays disabled.
+     * Resets a user's password, and revokes the user's logins. The wallet is lost with the
+     * password, but its recovery copies and the user's slots of private volumes are kept. A
+     * disabled user stays disabled.
      */
     void resetPassword() {
         PersonRow person = person();
@@ -99,7 +103,10 @@ final class PeopleEdit {
         grantKeys();
     }
 
-    /** Her wallet goes with her, and it may have the only key of a private volume. */
+    /**
+     * Removes a user. Refused for the owner of a private volume, because the wallet is deleted too
+     * and may hold the volume's only key.
+     */
     void removeUser() {
         List<VolumeRow> owned = new Members(tables).ownedBy(person().account());
         if (!owned.isEmpty()) {
@@ -113,8 +120,8 @@ final class PeopleEdit {
     }
 
     /**
-     * Returns the time up to which her certificates are revoked. An earlier leader's clock may have
-     * been ahead.
+     * Revokes the user's certificates, and returns the issue time up to which they are revoked.
+     * That may be later than now, because an earlier leader's clock may have been ahead.
      */
     private long revoke(PersonRow person) {
         LoginRow login = Objects.requireNonNull(rows.login(name));
@@ -271,7 +278,7 @@ final class PeopleEdit {
     }
 
     /**
-     * @param connectedAccount of a session of this host; null: it has none
+     * @param connectedAccount the account of a session of this host, or null if it has no session
      */
     void setHost(@Nullable String connectedAccount) {
         CertificateRow certificate = tables.authority().certificate(name);

@@ -33,7 +33,8 @@ import org.keelfs.wire.proto.PeopleProto.UserStatus;
 import org.keelfs.wire.proto.PeopleProto.WhoAmIReply;
 
 /**
- * Answers the questions about users, groups, roles and hosts. Valid during one read of the tables.
+ * Builds the replies to queries about users, groups, roles and hosts. Valid during one read of the
+ * tables.
  */
 public final class PeopleLists {
     private static final int PAGE = MessageLimits.PEOPLE_SHOWN_MAX;
@@ -88,7 +89,7 @@ public final class PeopleLists {
         return page.build();
     }
 
-    /** The first hosts whose rights the servers do not check. */
+    /** The first page of hosts with the role root, whose permissions the servers do not check. */
     public List<String> rootHosts(List<PeerIdentity> connected) {
         List<String> names = new ArrayList<>();
         String after = "";
@@ -103,8 +104,8 @@ public final class PeopleLists {
     }
 
     /**
-     * A certificate that was issued on another host is known by its session or its row of rights.
-     * Revoked hosts are left out.
+     * Lists a page of hosts, omitting revoked ones. A certificate that was issued on another host
+     * is known only from its session or its row of permissions.
      */
     private ListPeopleReply hosts(String after, List<PeerIdentity> connected) {
         var accountOf = new TreeMap<String, String>();

@@ -40,13 +40,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Answers the calls about users, groups, roles and hosts, and ends the sessions that have lost a
- * right. Confined to the service's executor.
+ * Handles the calls about users, groups, roles and hosts, and evicts the sessions that have lost a
+ * permission. Confined to the service's executor.
  */
 public final class PeopleService {
     private static final Logger LOG = LoggerFactory.getLogger(PeopleService.class);
 
-    /** As the message allows. */
+    /** The most that the reply message allows. */
     private static final int MOUNTS_SHOWN_MAX = 16;
 
     private final MetadataLog log;
@@ -60,10 +60,10 @@ public final class PeopleService {
     private final long startNs;
 
     /**
-     * What this service needs of the certificates.
+     * What this service needs from certificate management.
      *
-     * @param authority fingerprint of the authority's certificate
-     * @param recordNew makes rows of the certificates that `keelfs pki` has just issued
+     * @param authority fingerprint of the CA certificate
+     * @param recordNew creates rows for the certificates that `keelfs pki` has just issued
      * @param refuseRevoked puts the revocations of the tables into effect
      */
     public record Issuing(
@@ -89,7 +89,7 @@ public final class PeopleService {
         this.issuing = issuing;
     }
 
-    /** Adds the calls that this service answers. */
+    /** Adds the calls that this service handles. */
     public void addTo(RpcRoutes routes) {
         CallAnswers.route(routes, Rpcs.CHANGE_PEOPLE, this::change);
         routes.add(Rpcs.READ_KEYS, this::readKeys);
@@ -104,8 +104,8 @@ public final class PeopleService {
     }
 
     /**
-     * Ends the sessions that have lost a right. An earlier leader may have failed between a change
-     * and its evictions.
+     * Evicts the sessions that have lost a permission. An earlier leader may have failed between a
+     * change and its evictions.
      */
     public void evictLost() {
         int _ = evictLost("");
@@ -180,8 +180,8 @@ public final class PeopleService {
     }
 
     /**
-     * The mounts that may still write under older keys. A silent one has no lease after its term,
-     * and gets the keys with its next renewal.
+     * The mounts that may still write under older keys. An unresponsive mount is omitted after its
+     * lease term, because it then has no lease and gets the keys with its next renewal.
      */
     private List<String> mountsBehind(Members.AskingMember asking) {
         return sessions.all().stream()
@@ -229,7 +229,7 @@ public final class PeopleService {
                 .orElse(null);
     }
 
-    /** Returns the number of sessions that end. */
+    /** Puts a committed change into effect. Returns the number of evicted sessions. */
     private int onChanged(ChangePeopleRequest request) {
         LOG.info("Done: {}", Printable.of(PeopleReport.describe(request)));
         int ended =
@@ -242,7 +242,7 @@ public final class PeopleService {
     }
 
     /**
-     * @param loggedOut a user whose sessions all end; empty: none
+     * @param loggedOut a user whose sessions are all evicted, or empty for none
      */
     private int evictLost(String loggedOut) {
         List<Session> lost =

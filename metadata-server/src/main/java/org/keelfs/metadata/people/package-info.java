@@ -1,4 +1,4 @@
-/** Users, groups, roles and hosts, and the rights that their sessions get. */
+/** Users, groups, roles and hosts, and the permissions that their sessions get. */
 @NullMarked
 package org.keelfs.metadata.people;
 

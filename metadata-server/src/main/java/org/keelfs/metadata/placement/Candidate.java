@@ -9,10 +9,11 @@ import org.keelfs.model.NodeId;
  * @param name the name in its certificate. A node that has lost a disk has several stores of one
  *     name, and a chunk must not have replicas on two of them
  * @param rack its failure domain
- * @param hostname what fails together with the node inside of its rack; empty: a host of its own
- * @param freeBytes free space without what is on its way to the node
- * @param totalBytes size of its disk; 0: not known
- * @param load replicas placed there lately; a less busy node is chosen more often
+ * @param hostname its failure domain within the rack; if empty, the node counts as a host of its
+ *     own
+ * @param freeBytes free space, minus the data that is on its way to the node
+ * @param totalBytes size of its disk, or 0 if unknown
+ * @param load replicas placed there recently; a less busy node is chosen more often
  * @param alive whether its last heartbeat is recent
  */
 public record Candidate(
@@ -27,7 +28,10 @@ public record Candidate(
     /** A node with less free space is full. This is one chunk of the largest size. */
     public static final long FREE_BYTES_MIN = 64L << 20;
 
-    /** For a dead node its last report counts. */
+    /**
+     * Whether the node has enough free space for a replica. For a dead node, its last report is
+     * used.
+     */
     public boolean hasRoom() {
         return freeBytes >= FREE_BYTES_MIN;
     }

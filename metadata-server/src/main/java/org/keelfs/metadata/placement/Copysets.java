@@ -23,34 +23,45 @@ import org.keelfs.schema.NodeSetCount;
 /**
  * The node sets in use. New and moving chunks reuse them, so that few combinations of failed nodes
  * lose data, and the server has few sets to count (Cidon et al., "Copysets", USENIX ATC 2013).
- * Packs do the same.
+ * Erasure-coded chunks (packs) do the same.
  *
- * <p>A node gets new sets until it is in {@link #PER_NODE} of them. So nothing changes for three
- * replicas on up to 12 nodes. The sets come from the counters of the census, and need no table of
- * their own. Pure; confined to one thread at a time.
+ * <p>A node gets new sets until it is in {@link #PER_NODE} of them, so placement is unrestricted
+ * for three replicas on up to 12 nodes. The sets come from the counters of the census, and need no
+ * table of their own. Pure; confined to one thread at a time.
  */
 public final class Copysets {
     /** More sets let more nodes share the healing of a disk, and make a loss more likely. */
     static final int PER_NODE = 64;
 
-    /** So many nodes may use all their sets of three. */
+    /** Up to this many nodes, every possible set of three may be used. */
     static final int FEW_NODES = 12;
 
-    /** Up to here, a set that heals may get further targets. */
+    /**
+     * A set that is being healed may get additional targets until its nodes are in this many sets.
+     */
     private static final int PER_NODE_MAX = 96;
 
     private static final int TARGETS_MAX = 3;
 
-    /** Release 0.1.0 made any number of sets. Of each node only the fullest are reused. */
+    /**
+     * Only this many of a node's fullest sets are reused, because release 0.1.0 created an
+     * unbounded number of sets.
+     */
     private static final int REUSED_MAX = 160;
 
-    /** A node gets a new set if so many random ones of its sets cannot be used. */
+    /** A node gets a new set if this many random draws from its sets find no usable one. */
     private static final int DRAWS_MAX = 24;
 
-    /** A new set is better than a target with less than this part of the proposal's free share. */
+    /**
+     * A new set is preferred to a target whose free fraction is less than this multiple of the
+     * proposed node's.
+     */
     private static final double ROOM_MIN = 0.2;
 
-    /** Counts that a chosen set outlasts without a chunk: some minutes, for its first copy. */
+    /**
+     * Number of census counts for which a chosen set is kept without a chunk. This gives its first
+     * copy some minutes.
+     */
     private static final int COUNTS_KEPT = 64;
 
     private record MemberKey(NodeId node, int size) {}
@@ -59,10 +70,13 @@ public final class Copysets {
 
     private final Set<List<NodeId>> all = new HashSet<>();
 
-    /** Sets that no count has seen yet, with the number of counts that they still outlast. */
+    /**
+     * Sets that no census count has seen yet, each with the number of counts for which it is still
+     * kept.
+     */
     private final Map<List<NodeId>, Integer> chosen = new LinkedHashMap<>();
 
-    /** The sets of one count. */
+    /** Indexes the sets of one census count. */
     public Copysets(Collection<NodeSetCount> counts) {
         counts.stream()
                 .sorted(
@@ -80,7 +94,10 @@ public final class Copysets {
                         });
     }
 
-    /** {@link List#hashCode} is the same for many sets of small numbers. */
+    /**
+     * Hashes a set. {@link List#hashCode} is unsuitable, because it collides for many sets of small
+     * numbers.
+     */
     static long hash(List<NodeId> set) {
         long hash = 0;
         for (NodeId node : set) {
@@ -121,17 +138,21 @@ public final class Copysets {
         return byMember.getOrDefault(new MemberKey(node, size), List.of());
     }
 
-    /** Whether all these nodes, in ascending order, have enough fuller sets. */
+    /**
+     * Whether a set is surplus, that is, not reused because all its nodes have enough fuller sets.
+     * The nodes must be in ascending order.
+     */
     boolean isSurplus(List<NodeId> set) {
         return set.stream().allMatch(node -> setsOf(node, set.size()).size() >= REUSED_MAX)
                 && !all.contains(set);
     }
 
     /**
-     * One move from a surplus set towards the most similar reused set, or null. The moves end: each
-     * raises that similarity, and undoes at most half of what a move of rebalancing gains.
+     * Returns one move from a surplus set towards the most similar reused set, or null. The
+     * sequence of moves terminates, because each raises that similarity and undoes at most half of
+     * what a rebalancing move gains.
      *
-     * @param usable the living nodes that may get replicas
+     * @param usable the live nodes that may get replicas
      */
     MoveChooser.@Nullable Move consolidate(List<Candidate> members, Map<NodeId, Candidate> usable) {
         List<NodeId> ids = members.stream().map(Candidate::node).sorted().toList();
@@ -188,12 +209,12 @@ public final class Copysets {
     }
 
     /**
-     * The nodes for a new chunk or pack: the emptier of two sets of one of the proposed nodes, or
-     * else the proposal.
+     * Chooses the nodes for a new chunk or pack: the emptier of two existing sets of one of the
+     * proposed nodes, or else the proposal.
      *
-     * @param proposal by {@link Placement} or {@link FragmentPlacement}. The result is spread as
-     *     widely
-     * @param usable gives null for a node that shall get nothing
+     * @param proposal chosen by {@link Placement} or {@link FragmentPlacement}. The result is
+     *     spread at least as widely
+     * @param usable returns null for a node that must not get data
      */
     public List<NodeId> reuse(
             List<NodeId> proposal, Function<NodeId, @Nullable Candidate> usable, long seed) {
@@ -236,7 +257,7 @@ public final class Copysets {
         return List.of();
     }
 
-    /** Empty unless all are usable. */
+    /** Returns the members of a set, or an empty list unless all are usable. */
     private static List<Candidate> members(
             List<NodeId> set, Function<NodeId, @Nullable Candidate> usable) {
         List<Candidate> members = new ArrayList<>(set.size());
@@ -263,9 +284,9 @@ public final class Copysets {
     }
 
     /**
-     * {@link Placement#another}, with a preference for the sets in use.
+     * Like {@link Placement#another}, but prefers the sets in use.
      *
-     * @param size of the whole set
+     * @param size size of the whole set
      */
     @Nullable Candidate another(
             List<Candidate> candidates, List<Candidate> staying, int size, long seed) {
@@ -289,7 +310,8 @@ public final class Copysets {
         Predicate<Candidate> takesSets = each -> setsOf(each.node(), size).size() < PER_NODE_MAX;
         // With one target for each set, some node would get several whole sets, and heal last.
         boolean splits = known.size() < TARGETS_MAX && staying.stream().allMatch(takesSets);
-        // The choice only narrows. So the later members of a family get the node of the first one.
+        // The choice only ever narrows, so later members of a family get the same node as the
+        // first.
         List<Candidate> choice =
                 splits ? fitting.stream().filter(takesSets.or(known::contains)).toList() : known;
         Candidate one = Placement.another(choice, staying, seed);

@@ -11,13 +11,16 @@ import org.keelfs.schema.ChunkRow;
 /**
  * The families that rebalancing has begun to move. A family is a chunk and its copies. They share
  * sectors on a node, so the old node gets space back only when all of them have left. The other
- * members therefore follow the first one, also when the disks are equally full by then. Pure.
+ * members therefore follow the first one, even if the disks are equally full by then. Pure.
  */
 public final class FamilyMoves {
-    /** By key id. */
+    /** The move of each family, by key id. */
     private final Map<Long, MoveChooser.Move> begun = new HashMap<>();
 
-    /** Those that leave a surplus set, with that set. Their moves would concern nearly all sets. */
+    /**
+     * The families that are leaving a surplus set, with that set. They are kept separately because
+     * their moves would match nearly all sets.
+     */
     private final Map<Long, ReplicaSet> surplus = new HashMap<>();
 
     private final Set<ReplicaSet> surplusSets = new HashSet<>();
@@ -47,7 +50,7 @@ public final class FamilyMoves {
                                                         && !surplus.containsKey(each.getKey())));
     }
 
-    /** Number of families on their way. */
+    /** Number of families being moved. */
     public int count() {
         return begun.size();
     }
@@ -60,7 +63,7 @@ public final class FamilyMoves {
         }
     }
 
-    /** The same for a chunk that leaves a surplus set. */
+    /** Like {@link #onMove}, for a chunk that has to leave a surplus set. */
     public void onConsolidation(ChunkRow row, MoveChooser.Move move) {
         onMove(row, move);
         if (hasRelatives(row)) {

@@ -19,8 +19,10 @@ import org.keelfs.schema.PackForm;
 import org.keelfs.schema.PackRow;
 
 /**
- * Decides which fragment of a pack is rebuilt next, how soon, and on which node. Pure: a new object
- * describes the nodes as they are now.
+ * Decides which fragment of an erasure-coded chunk (pack) is rebuilt next, how soon, and on which
+ * node. A fragment is rebuilt if it is bad or its node is leaving, or to improve the pack's
+ * placement. A pack has k data and m parity fragments. Pure: an instance describes the nodes as
+ * they were at its creation.
  */
 public final class FragmentChooser {
     private final Map<NodeId, Candidate> nodes = new HashMap<>();
@@ -38,9 +40,10 @@ public final class FragmentChooser {
     /**
      * A fragment that has to be rebuilt.
      *
-     * @param urgency as in {@link MoveChooser}. Below RACK it grows with the good fragments above k
-     * @param target null: the rebuild cannot begin
-     * @param needs the help that it needs then
+     * @param urgency as in {@link MoveChooser}. Below RACK, the number grows with the good
+     *     fragments in excess of k
+     * @param target the node for the new fragment, or null if the rebuild cannot begin
+     * @param needs if there is no target, a message that says what is missing
      */
     public record FragmentMove(int urgency, int index, @Nullable NodeId target, String needs) {}
 
@@ -95,12 +98,15 @@ public final class FragmentChooser {
         return fragments.stream().allMatch(this::isGood) ? improve(pack) : null;
     }
 
-    /** The same for all packs on these nodes that have no bad fragment. */
+    /** The most urgent rebuild for the packs on these nodes that have no bad fragment, or null. */
     public @Nullable FragmentMove choose(NodeSet nodeSet) {
         return choose(packOn(nodeSet));
     }
 
-    /** Their urgency. Cheaper than a choice, because any target will do. */
+    /**
+     * The urgency of the packs on these nodes. This is cheaper than choosing a move, because any
+     * target will do.
+     */
     public int urgency(NodeSet nodeSet) {
         if (anyTarget == null) {
             anyTarget = new FragmentChooser(nodes.values(), usable, leaving, replacements, bad);
@@ -211,8 +217,8 @@ public final class FragmentChooser {
     }
 
     /**
-     * A move from a certificate with two fragments, from a host or rack with more than m, to an
-     * emptier disk, or from a surplus set.
+     * Finds a move that improves a healthy pack: away from a certificate with two fragments, away
+     * from a host or rack with more than m, to an emptier disk, or out of a surplus set.
      */
     private @Nullable FragmentMove improve(PackRow pack) {
         ErasureCode code = pack.form().code();
@@ -239,7 +245,7 @@ public final class FragmentChooser {
             }
             List<Candidate> emptier = emptier(pack, out);
             if (!emptier.isEmpty()) {
-                // The packs of a set follow each other. Otherwise each move would make a new set.
+                // The packs of a set move to the same target, or each move would create a new set.
                 List<Candidate> known =
                         isSaturated
                                 ? copysets.completing(

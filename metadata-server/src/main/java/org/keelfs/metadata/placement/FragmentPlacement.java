@@ -10,15 +10,18 @@ import org.keelfs.base.Plural;
 import org.keelfs.model.ErasureCode;
 import org.keelfs.model.NodeId;
 
-/** Chooses the nodes of a new pack. Pure. */
+/**
+ * Chooses the nodes of a new erasure-coded chunk (pack). No host gets more fragments than the pack
+ * has parity fragments (m), so that the pack survives the loss of a host. Pure.
+ */
 public final class FragmentPlacement {
     private FragmentPlacement() {}
 
     /**
-     * A living node for each fragment, at most m on a host. The racks are used evenly.
+     * Chooses a live node for each fragment, at most m on a host. The racks are used evenly.
      *
-     * @throws FsException ENXIO when there are too few nodes or hosts, ENOSPC when too few have
-     *     room
+     * @throws FsException ENXIO if there are too few nodes or hosts, ENOSPC if too few have free
+     *     space
      */
     public static List<NodeId> choose(List<Candidate> candidates, ErasureCode code, long seed) {
         var chosen = new ArrayList<Candidate>();

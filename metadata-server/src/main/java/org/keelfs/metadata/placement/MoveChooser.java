@@ -18,7 +18,9 @@ import org.keelfs.schema.ChunkRow;
 
 /**
  * Decides which chunks have a replica that must move, which of them is the most urgent one, and
- * where the replica goes. Pure: a new object describes the nodes as they are now.
+ * where the replica goes. Replicas move to heal after a node leaves, to spread a chunk over more
+ * racks or hosts, to balance disk usage, and to reduce the number of node sets. Pure: an instance
+ * describes the nodes as they were at its creation.
  */
 public final class MoveChooser {
     /* The urgency of a chunk is a number, and smaller is first:
@@ -42,13 +44,19 @@ public final class MoveChooser {
     /** See {@link #RACK}. */
     public static final int NONE = 104;
 
-    /** The used shares of two disks may differ by this. */
+    /** The used fractions of two disks may differ by this much before rebalancing starts. */
     static final double FILL_DIFFERENCE_MAX = 0.05;
 
-    /** Sets that rebalance at a time. A set that moves wholly adds none to those in use. */
+    /**
+     * Maximum number of sets that rebalance at a time. A set that moves as a whole does not
+     * increase the number of sets in use.
+     */
     public static final int FILLING_SETS_MAX = 32;
 
-    /** The space that a family is assumed to take: some days of snapshots of a busy chunk. */
+    /**
+     * The space that a family (a chunk and its copies) is assumed to take: some days of snapshots
+     * of a busy chunk.
+     */
     private static final long FAMILY_BYTES = 1L << 30;
 
     private final Map<NodeId, Candidate> nodes = new HashMap<>();
@@ -63,7 +71,10 @@ public final class MoveChooser {
     private final FamilyMoves families;
     private Copysets copysets = new Copysets(List.of());
 
-    /** Families on their way. More could make the emptier disk the fuller one. */
+    /**
+     * Maximum number of families being moved at once. More could make the emptier disk the fuller
+     * one.
+     */
     private final long familiesMax;
 
     /** Urgency by replica set. There are far fewer sets than chunks. */
@@ -74,9 +85,9 @@ public final class MoveChooser {
     /** Why no replica of a chunk can move now. */
     public enum Obstacle {
         NONE,
-        /** Too few replicas live to seal the chunk. */
+        /** Too few replicas are alive to seal the chunk. */
         NO_MAJORITY,
-        /** No node can take a replica, or no move makes it better. */
+        /** No node can take a replica, or no move improves the placement. */
         NO_TARGET
     }
 
@@ -92,7 +103,7 @@ public final class MoveChooser {
      * @param all every node that may have replicas
      * @param usable nodes that may get replicas
      * @param leaving nodes that lose their replicas, the most urgent one first
-     * @param replacements for some of them the node that gets these if it can
+     * @param replacements for some leaving nodes, the preferred target for their replicas
      */
     public MoveChooser(
             Collection<Candidate> all,
@@ -102,7 +113,9 @@ public final class MoveChooser {
         this(all, usable, leaving, replacements, new FamilyMoves());
     }
 
-    /** The same while some families are on their way to emptier disks. */
+    /**
+     * Creates a chooser that takes into account the families already being moved to emptier disks.
+     */
     public MoveChooser(
             Collection<Candidate> all,
             Collection<Candidate> usable,
@@ -135,7 +148,10 @@ public final class MoveChooser {
         return known.computeIfAbsent(replicas, this::urgencyOf);
     }
 
-    /** The same for one chunk. Rebalancing moves whole families, and few at a time. */
+    /**
+     * How soon a replica of this chunk has to move. Rebalancing moves whole families, and few at a
+     * time.
+     */
     public int urgency(ChunkRow row) {
         int urgency = urgency(row.replicas());
         if (urgency < FILL || !FamilyMoves.hasRelatives(row)) {
@@ -210,7 +226,7 @@ public final class MoveChooser {
         return obstacles.computeIfAbsent(replicas, this::obstacleOf);
     }
 
-    /** The same for one chunk. */
+    /** What keeps this chunk from moving, allowing for a move that follows its family. */
     public Obstacle obstacle(ChunkRow row) {
         return following(row) == null ? obstacle(row.replicas()) : Obstacle.NONE;
     }
@@ -227,15 +243,16 @@ public final class MoveChooser {
      * Chooses the replica that moves, and its new node.
      *
      * @param seed randomness of this choice
-     * @return null when no move makes it better
+     * @return null if no move improves the placement
      */
     public @Nullable Move choose(ReplicaSet replicas, long seed) {
         return choose(replicas, seed, usable);
     }
 
     /**
-     * The same for one chunk. The members of a family get the same node, where they share sectors.
-     * So only the size of a disk weighs for them: free space and load change with each move.
+     * Chooses the move for one chunk, or returns null. The members of a family must get the same
+     * node, so that they share sectors there. Their choice is therefore weighted by disk size only,
+     * because free space and load change with each move.
      */
     public @Nullable Move choose(ChunkRow row) {
         if (!FamilyMoves.hasRelatives(row)) {
@@ -251,8 +268,9 @@ public final class MoveChooser {
     }
 
     /**
-     * The replica set with another size: the present one and more nodes, or its most widely spread
-     * living members. All members of a family get the same set. Null: too few nodes can take part.
+     * Returns the replica set resized: the present set plus more nodes, or its most widely spread
+     * live members. All members of a family get the same set. Returns null if too few nodes can
+     * take part.
      *
      * @param maintained nodes that may be switched off at any moment. They neither join a set nor
      *     stay in one that shrinks
@@ -276,7 +294,7 @@ public final class MoveChooser {
                                 .filter(lasts)
                                 .map(c -> grows && !FamilyMoves.hasRelatives(row) ? c : c.unused())
                                 .toList();
-        // A set of five has ten subsets of three.
+        // Use one seed per set in a large cluster, because a set of five has ten subsets of three.
         long seed =
                 !grows && nodes.size() > Copysets.FEW_NODES
                         ? row.replicas().hashCode()
@@ -330,14 +348,20 @@ public final class MoveChooser {
                 : first;
     }
 
-    /** Otherwise the nodes with the lowest numbers would give away all their replicas. */
+    /**
+     * Shuffles the members, because the nodes with the lowest numbers would otherwise give away all
+     * their replicas.
+     */
     private static List<Candidate> shuffled(List<Candidate> members, long seed) {
         var copy = new ArrayList<>(members);
         Collections.shuffle(copy, new SplittableRandom(seed));
         return copy;
     }
 
-    /** The chunks of a set follow each other. Otherwise each move would make a new set. */
+    /**
+     * Prefers a move that leads to an existing set, so that the chunks of a set follow each other.
+     * Otherwise each move would create a new set.
+     */
     private Move withItsSet(List<Candidate> members, Move first, long seed) {
         for (Candidate out : fullestFirst(members)) {
             for (Candidate target :
@@ -357,7 +381,10 @@ public final class MoveChooser {
         return target == null ? first : new Move(out.node(), target.node());
     }
 
-    /** Otherwise one old disk would be emptied, and then be filled again from the others. */
+    /**
+     * Sorts the fullest member first. Otherwise one old disk would be emptied, and then be filled
+     * again from the others.
+     */
     private static List<Candidate> fullestFirst(List<Candidate> members) {
         return members.stream()
                 .sorted(Comparator.comparingDouble(Candidate::fill).reversed())

@@ -20,8 +20,8 @@ public final class PlaceableSpace {
     private PlaceableSpace() {}
 
     /**
-     * Bytes of files that fit. Without a live majority the last reports count: an outage is no full
-     * disk, and programs must not get ENOSPC for it.
+     * Bytes of files that fit. Without a live majority the nodes' last reports are used, because an
+     * outage is not a full disk and applications must not get ENOSPC for it.
      */
     public static long bytes(List<Candidate> candidates, Set<NodeId> lastChoices, int replicas) {
         int majority = replicas / 2 + 1;
@@ -48,10 +48,11 @@ public final class PlaceableSpace {
     }
 
     /**
-     * The share of the space for files that is free, from 0 to 1. It is 1 while most nodes are
-     * silent.
+     * The fraction of the space for files that is free, from 0 to 1. It is 1 while most nodes are
+     * unresponsive.
      *
-     * @param placeableBytes {@link #bytes} of all nodes. That is 0 also for lack of nodes
+     * @param placeableBytes {@link #bytes} of all nodes, which can also be 0 because there are too
+     *     few nodes
      */
     public static double freeShare(List<Candidate> candidates, int replicas, long placeableBytes) {
         List<Candidate> known = known(candidates);
@@ -77,8 +78,8 @@ public final class PlaceableSpace {
     }
 
     /**
-     * Places as many bytes as possible with each replica in another domain, and takes their room.
-     * Returns the bytes of one replica.
+     * Places as many bytes as possible with each replica in a different failure domain, and deducts
+     * them from the nodes' free space. Returns the bytes of one replica.
      */
     private double fill(List<Candidate> nodes, Function<Candidate, Object> domain, int replicas) {
         Map<Object, Double> domains = new HashMap<>();

@@ -67,7 +67,7 @@ public final class Placement {
      * replicas, there on the host that has the fewest, and then by free space and load.
      *
      * @param staying nodes that have the other replicas
-     * @return null when no other living node has room
+     * @return null if no other live node has free space
      */
     public static @Nullable Candidate another(
             List<Candidate> candidates, List<Candidate> staying, long seed) {

@@ -5,14 +5,17 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.Map;
 
-/** Counts the replicas of a chunk in each rack and on each host. Racks count first. */
+/**
+ * Counts the replicas of a chunk in each rack and on each host, to compare how widely placements
+ * are spread. Racks take precedence over hosts.
+ */
 public final class Spread {
     private final Map<String, Integer> racks = new HashMap<>();
 
-    /** By name. A host without a name has one node, and its number is the key. */
+    /** Replica counts by host name. A host without a name has one node, whose number is the key. */
     private final Map<Object, Integer> hosts = new HashMap<>();
 
-    /** Of replicas on these nodes. */
+    /** Counts one replica on each of these nodes. */
     public Spread(Collection<Candidate> nodes) {
         nodes.forEach(this::add);
     }

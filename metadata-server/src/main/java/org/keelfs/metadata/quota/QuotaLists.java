@@ -29,9 +29,9 @@ import org.keelfs.wire.proto.QuotaProto.ListQuotasRequest;
 import org.keelfs.wire.proto.QuotaProto.NamedQuota;
 
 /**
- * Lists quotas and the largest sums for administrators. Thread-safe.
+ * Lists quotas and the largest usage totals for administrators. Thread-safe.
  *
- * @param readers run the long reads, so that the service goes on
+ * @param readers runs the long reads, so that they do not block the service
  */
 public record QuotaLists(MetadataLog log, Executor readers) {
     /** The limits of ListQuotasReply and of StatusReply. */
@@ -39,12 +39,12 @@ public record QuotaLists(MetadataLog log, Executor readers) {
 
     private static final int FULL_MAX = 20;
 
-    /** Directories, and users, on the dashboard. */
+    /** Number of directories, and of users, shown on the dashboard. */
     private static final int LARGEST_MAX = 20;
 
     private static final double ALERT_FRACTION = 0.9;
 
-    /** Adds the call that this class answers. */
+    /** Adds the call that this class handles. */
     public void addTo(RpcRoutes routes) {
         routes.add(
                 Rpcs.LIST_QUOTAS,
@@ -134,7 +134,7 @@ public record QuotaLists(MetadataLog log, Executor readers) {
                 .build();
     }
 
-    /** The names of a private volume are encrypted, and would tell nothing. */
+    /** The path of a directory. It is not shown in a private volume, whose names are encrypted. */
     private static String path(Tables tables, @Nullable VolumeRow volume, InodeId directory) {
         if (volume == null || (volume.isPrivate() && !directory.equals(volume.root()))) {
             return AuditPaths.unknown(directory);

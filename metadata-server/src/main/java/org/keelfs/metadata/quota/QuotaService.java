@@ -47,19 +47,22 @@ public record QuotaService(
         SessionService sessionService,
         Sessions sessions) {
     /**
-     * Time for a mount to send what it has added. A silent mount hears of the quota with its next
-     * renewal.
+     * Time for a mount to send the usage that it has added. An unresponsive mount learns of the
+     * quota with its next renewal.
      */
     private static final long NOTICE_TIMEOUT_MS = 4_000;
 
-    /** Adds the calls that this service answers. */
+    /** Adds the calls that this service handles. */
     public void addTo(RpcRoutes routes) {
         routes.add(Rpcs.ROOM, this::room);
         CallAnswers.route(routes, Rpcs.SET_QUOTA, this::set);
         routes.add(Rpcs.QUOTA_TURN, this::grantTurn);
     }
 
-    /** A mount of release 0.2.0 asks for its turn before a large call. Waiting could deadlock. */
+    /**
+     * Grants the turn that a mount of release 0.2.0 requests before a large call. It is granted at
+     * once, because waiting could deadlock.
+     */
     private void grantTurn(RpcRequest rpc, QuotaTurnRequest request) {
         var _ = sessionService.require(rpc, request.getSession());
         rpc.reply(QuotaTurnReply.newBuilder().setGranted(!request.getEnds()).build());
@@ -124,8 +127,8 @@ public record QuotaService(
     }
 
     /**
-     * A new quota is recorded twice. The second record has the usage with all that mounts had
-     * accepted before they heard of it.
+     * Sets a quota, and records it twice. The second record has the usage including everything that
+     * mounts had accepted before they learned of the quota.
      */
     private CompletableFuture<SetQuotaReply> set(RpcRequest rpc, SetQuotaRequest request) {
         return context.log()
@@ -138,7 +141,10 @@ public record QuotaService(
                         context.executor());
     }
 
-    /** Leaves the limits alone: another administrator may have changed them meanwhile. */
+    /**
+     * Updates a quota's recorded usage. It leaves the limits alone, because another administrator
+     * may have changed them in the meantime.
+     */
     private record RecordUsageTransaction(QuotaAccount account)
             implements Transaction<SetQuotaReply> {
         @Override

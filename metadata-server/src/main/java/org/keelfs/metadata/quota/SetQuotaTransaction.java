@@ -21,8 +21,8 @@ import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.proto.QuotaProto.SetQuotaRequest;
 
 /**
- * An administrator sets or removes a quota. Answers its account. A repetition changes nothing but
- * the usage on record.
+ * Sets or removes a quota for an administrator, and returns the quota's account. A repetition
+ * changes nothing but the recorded usage.
  */
 public record SetQuotaTransaction(SetQuotaRequest request) implements Transaction<QuotaAccount> {
     /** 1 PiB: a quarter of what one file counts at most. */
@@ -108,7 +108,10 @@ public record SetQuotaTransaction(SetQuotaRequest request) implements Transactio
                 : QuotaAccount.ofDirectory(volume.id(), directory);
     }
 
-    /** The primary group of a user has her name and her id. */
+    /**
+     * Resolves a user or group name to its id. A user's primary group has the same name and id as
+     * the user.
+     */
     private static int idOf(Tables tables, String name, boolean isGroup) {
         if (tables.people().person(name) instanceof PersonRow person) {
             return person.uid();

@@ -20,8 +20,9 @@ import org.keelfs.rpc.RpcStatus;
 import org.keelfs.schema.proto.Rows.RowChange;
 
 /**
- * The database of a member, with the committed entries. A snapshot from the leader replaces it.
- * Thread-safe. One thread at a time writes.
+ * The database of a Raft member, which contains the committed entries. It wraps the store so that a
+ * snapshot from the leader can replace it while the server runs. Thread-safe. One thread at a time
+ * writes.
  */
 final class CommittedStore implements Applier.Target, AutoCloseable {
     private final Path directory;
@@ -38,7 +39,7 @@ final class CommittedStore implements Applier.Target, AutoCloseable {
         this.store = RocksStore.open(directory, budget);
     }
 
-    /** Runs a call while the store is open. Throws UNREACHABLE afterwards. */
+    /** Runs a call while the store is open. Throws UNREACHABLE once it is closed. */
     <T extends @Nullable Object> T use(Function<RocksStore, T> call) {
         life.readLock().lock();
         try {
@@ -90,8 +91,8 @@ final class CommittedStore implements Applier.Target, AutoCloseable {
     }
 
     /**
-     * Replaces the database by a snapshot. After a crash in the middle the database is behind the
-     * snapshot or missing, and the next start calls this method again.
+     * Replaces the database by a snapshot. After a crash in the middle the database is older than
+     * the snapshot or missing, and the next start calls this method again.
      */
     void replace(List<Path> snapshot) throws IOException {
         Path next = directory.resolveSibling(directory.getFileName() + ".new");

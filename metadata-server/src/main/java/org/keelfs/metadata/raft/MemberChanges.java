@@ -26,7 +26,10 @@ import org.keelfs.wire.proto.MetadataProto.RemoveMemberRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Adds and removes members at the leader, one at a time. Thread-safe. */
+/**
+ * Adds metadata servers to the Raft group and removes them. The changes run on the leader, one at a
+ * time. Thread-safe.
+ */
 public final class MemberChanges implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(MemberChanges.class);
 
@@ -96,7 +99,7 @@ public final class MemberChanges implements AutoCloseable {
         MessageLite run() throws IOException;
     }
 
-    /** Takes ADD_MEMBER and REMOVE_MEMBER while this server leads. */
+    /** Handles ADD_MEMBER and REMOVE_MEMBER while this server leads. */
     public void onRequest(RpcRequest rpc) {
         if (rpc.method() == Rpcs.ADD_MEMBER) {
             AddMemberRequest request = rpc.decode(AddMemberRequest.parser());
@@ -200,7 +203,7 @@ public final class MemberChanges implements AutoCloseable {
         return RemoveMemberReply.getDefaultInstance();
     }
 
-    /** The answer of a server without a group. */
+    /** The reply to REMOVE_MEMBER from a single server, which has no group. */
     public static RemoveMemberReply removeFromSingle(String name, String own) {
         return name.equals(own)
                 ? lastMember(name)

@@ -74,7 +74,7 @@ public record MemberFile(String id, UUID group, Stage stage) {
         AtomicFile.fsync(dataDir);
     }
 
-    /** The same member at another stage. */
+    /** Returns a copy of this record with another stage. */
     public MemberFile at(Stage next) {
         return new MemberFile(id, group, next);
     }

@@ -48,26 +48,34 @@ import org.keelfs.wire.proto.MetadataProto.RaftRequest;
  * Thread-safe. Calls block.
  */
 public final class RaftLink implements RaftServerRpc {
-    /** Time for several syncs of a slow disk. A dead connection ends earlier. */
+    /**
+     * Call timeout, which allows for several syncs of a slow disk. A dead connection fails earlier.
+     */
     private static final long CALL_MS = 6_000;
 
-    /** The receiver syncs the whole snapshot before it answers the last part. */
+    /**
+     * Timeout for a snapshot call. The receiver syncs the whole snapshot before it replies to the
+     * last part.
+     */
     private static final long SNAPSHOT_CALL_MS = 60_000;
 
     /** A restarted member hears of the leader within this time. */
     private static final int BACKOFF_MAX_MS = 250;
 
-    /** The time of a longer message depends on the rate of the link. */
+    /**
+     * Round trips are measured only up to this message size, because the time of a longer message
+     * depends on the bandwidth.
+     */
     private static final int SHORT_BYTES_MAX = 16 << 10;
 
     /** The receiver of a snapshot has this long for the entries that follow the snapshot. */
     private static final long CATCH_UP_NS = 10_000_000_000L;
 
     /**
-     * The last answer of a follower.
+     * The last reply of a follower.
      *
-     * @param index of the last entry that it has confirmed
-     * @param state what it says of its disk and its process
+     * @param index index of the last entry that it has confirmed
+     * @param state what it reports about its disk and its process
      */
     record Heard(long atNs, long index, RaftReply state) {}
 
@@ -84,9 +92,9 @@ public final class RaftLink implements RaftServerRpc {
     private final AtomicLong sentIndex = new AtomicLong();
 
     /**
-     * Opens the port. It answers when a {@link RaftMember} runs.
+     * Opens the port. Requests are served once a {@link RaftMember} runs.
      *
-     * @throws IOException with a message of one line
+     * @throws IOException with a one-line message
      */
     public RaftLink(TlsIdentity identity, InetSocketAddress address) throws IOException {
         transport =
@@ -123,17 +131,22 @@ public final class RaftLink implements RaftServerRpc {
         return heard.get(peer);
     }
 
-    /** Whether a follower gets a snapshot. A new snapshot would delete what it needs. */
+    /**
+     * Whether a follower is receiving a snapshot. Taking a new snapshot would delete what it needs.
+     */
     boolean isSendingSnapshot() {
         return System.nanoTime() - snapshotSentNs < CATCH_UP_NS;
     }
 
-    /** Whether a leader has answered that this server is no member any more. */
+    /** Whether a leader has replied that this server is no longer a member. */
     boolean isRemoved() {
         return removed;
     }
 
-    /** A silent member sends no request. It still answers those of the others. */
+    /**
+     * Sets whether this member has stepped down. It then sends no requests, but still responds to
+     * those of the others.
+     */
     void setSilent(boolean silent) {
         this.silent = silent;
     }
@@ -279,7 +292,8 @@ public final class RaftLink implements RaftServerRpc {
 
     @Override
     public void start() {
-        // The port is open already: a busy port has to show before anything is changed.
+        // The port is already open, so that a port conflict is detected before anything is
+        // changed.
     }
 
     @Override

@@ -52,7 +52,11 @@ import org.keelfs.wire.proto.MetadataProto.RaftReply;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** One server's part in its Raft group: Ratis and the database. Thread-safe. */
+/**
+ * One metadata server's part in its Raft group. It runs Ratis together with the database that holds
+ * the committed entries, starts a {@link RatisLog} when the server is elected, and gives up the
+ * leadership if the server is slow or its disk is full. Thread-safe.
+ */
 public final class RaftMember implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(RaftMember.class);
 
@@ -67,22 +71,25 @@ public final class RaftMember implements AutoCloseable {
 
     static final long SNAPSHOT_MS = 30_000;
 
-    /** A follower answers several times within this time. */
+    /** A healthy follower responds several times within this time. */
     private static final long ALIVE_MS = 2_000;
 
-    /** A follower with a longer lag does not get the leadership, entries. */
+    /** A follower that lags by more entries than this is not handed the leadership. */
     private static final long SUCCESSOR_LAG_MAX = 16;
 
-    /** The synced database proves to the next start how far the log must reach. */
+    /**
+     * Interval between syncs of the database, which proves to the next start how far the log must
+     * reach.
+     */
     private static final long SYNC_STORE_NS = 5_000_000_000L;
 
     /**
-     * What a member needs of its server.
+     * What a member needs from its server.
      *
-     * @param self with the ports of this start
-     * @param threads makes an executor with one thread of this name
+     * @param self this server, with the ports of this start
+     * @param threads creates an executor with one thread of the given name
      * @param syncMs the latency of the disk; must not block
-     * @param lastErrorMs time of the last error in the log of this server; 0: none
+     * @param lastErrorMs time of the last error in the log of this server, or 0 if there was none
      * @param onRoleChanged must not block
      * @param onFatal called for a failure that the server cannot survive
      */
@@ -174,7 +181,10 @@ public final class RaftMember implements AutoCloseable {
         }
     }
 
-    /** A member that has lost confirmed entries could elect a leader that lacks them too. */
+    /**
+     * Refuses to start with an incomplete log, because a member that has lost confirmed entries
+     * could elect a leader that lacks them too.
+     */
     private void requireWholeLog(MemberFile file, Path storage) throws IOException {
         if (file.stage() == MemberFile.Stage.FOUNDING) {
             return;
@@ -270,7 +280,10 @@ public final class RaftMember implements AutoCloseable {
         return group.getUuid().toString();
     }
 
-    /** By name. During a change these are the old and the new members. */
+    /**
+     * The peers, sorted by name. During a membership change these include the old and the new
+     * members.
+     */
     List<RaftPeer> peers() {
         return division.getRaftConf().getAllPeers().stream()
                 .sorted(Comparator.comparing(RaftPeers::name))
@@ -326,7 +339,7 @@ public final class RaftMember implements AutoCloseable {
         return peer.getId().equals(server.getId());
     }
 
-    /** Whether the member is this server, or has just answered it. */
+    /** Whether the member is this server, or has recently responded to it. */
     boolean isAlive(RaftPeer peer) {
         RaftLink.Heard heard = link.heard(peer.getId());
         return isSelf(peer) || (heard != null && isRecent(heard) && !heard.state().getDiskHangs());
@@ -347,7 +360,7 @@ public final class RaftMember implements AutoCloseable {
         return machine.getLatestSnapshot() != null;
     }
 
-    /** Whether a leader has answered that this server is no member any more. */
+    /** Whether a leader has replied that this server is no longer a member. */
     public boolean isRemoved() {
         return link.isRemoved();
     }
@@ -362,7 +375,9 @@ public final class RaftMember implements AutoCloseable {
                         .noneMatch(peer -> peer.getId().equals(division.getId()));
     }
 
-    /** Whether this server leaves the leadership to others: {@link SlowLeaderDetector}. */
+    /**
+     * Whether this server has stepped down because it was slow (see {@link SlowLeaderDetector}).
+     */
     public boolean isSilent() {
         return link.isSilent();
     }
@@ -491,7 +506,7 @@ public final class RaftMember implements AutoCloseable {
         }
     }
 
-    /** The reply if it is a success. */
+    /** Waits for a reply, and throws unless it is a success. */
     static RaftClientReply await(CompletableFuture<RaftClientReply> call, long timeoutMs)
             throws IOException {
         RaftClientReply reply;
@@ -511,7 +526,7 @@ public final class RaftMember implements AutoCloseable {
         return reply;
     }
 
-    /** Does what is due, about ten times a second. */
+    /** Performs the periodic work. Called about ten times a second. */
     public void tick() throws IOException {
         DivisionInfo info = division.getInfo();
         if (!info.isAlive() && !link.isRemoved() && !hasStoppedOutsideGroup()) {
@@ -566,7 +581,10 @@ public final class RaftMember implements AutoCloseable {
                 .orElse(null);
     }
 
-    /** Ends this server's log. A follower leads next, without the wait for an election timeout. */
+    /**
+     * Closes this server's log and transfers the leadership to a follower, so that the group need
+     * not wait for an election timeout.
+     */
     public void handOver() {
         RaftPeer roomy = successor(false);
         RaftPeer next = roomy == null ? successor(true) : roomy;
@@ -580,7 +598,7 @@ public final class RaftMember implements AutoCloseable {
     }
 
     /**
-     * @param next null: this server only steps down
+     * @param next the new leader, or null if this server only steps down
      */
     private void transferTo(@Nullable RaftPeerId next) {
         var request =

@@ -34,7 +34,10 @@ final class RaftPort implements RpcHandler, AutoCloseable {
     /** A leader sends at least one message in this time. */
     private static final long HEARD_NS = 1_000_000_000L;
 
-    /** Entries and snapshots keep their order. A vote does not wait for their disk. */
+    /**
+     * Handles entries and snapshots, in order. Votes have their own executor, so that they do not
+     * wait for this disk I/O.
+     */
     private final ExecutorService entries;
 
     private final ExecutorService votes;
@@ -150,7 +153,10 @@ final class RaftPort implements RpcHandler, AutoCloseable {
         };
     }
 
-    /** A new member at the address of an old one must not answer for the old one. */
+    /**
+     * Checks the sender and the addressee, so that a new member at the address of an old one does
+     * not respond in its place.
+     */
     private void check(RpcRequest rpc, RaftRpcRequestProto header) throws IOException {
         String sender = MemberFile.nameOf(header.getRequestorId().toStringUtf8());
         if (!sender.equals(rpc.peer().commonName())

@@ -18,13 +18,16 @@ import org.keelfs.metadata.log.replicated.Applier;
 import org.keelfs.metadata.store.RocksStore;
 import org.keelfs.schema.proto.Rows.LogEntry;
 
-/** Reads the Raft log of a server that does not run. Changes no file of Raft. */
+/**
+ * Reads the Raft log of a server that is not running, to check how far it reaches or to apply it to
+ * a database. Changes no Raft file.
+ */
 public final class RaftSalvage {
     private RaftSalvage() {}
 
     /**
      * Writes to the store what only the log has. The last entries may not have been committed. They
-     * count all the same: a leader may have committed them without telling this server.
+     * are applied anyway, because a leader may have committed them without telling this server.
      *
      * @param store the database of this server, or a copy of it
      * @throws IOException if the log does not continue the database
@@ -71,7 +74,7 @@ public final class RaftSalvage {
         return last.get();
     }
 
-    /** Passes on the entries behind the snapshot with their Raft terms, up to the first gap. */
+    /** Passes on the entries after the snapshot with their Raft terms, up to the first gap. */
     private static void read(
             Path storage, @Nullable RaftSnapshot snapshot, BiConsumer<Long, LogEntry> sink)
             throws IOException {

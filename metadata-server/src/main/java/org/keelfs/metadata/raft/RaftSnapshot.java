@@ -53,7 +53,7 @@ record RaftSnapshot(TermIndex last, long position, List<Path> files) implements 
         return latest;
     }
 
-    /** Takes a snapshot, and deletes the older ones. No entry is applied meanwhile. */
+    /** Takes a snapshot, and deletes the older ones. No entry is applied during this call. */
     static void take(Path storage, CommittedStore store, TermIndex last) throws IOException {
         Path partial = directory(storage).resolve("partial");
         Path whole =

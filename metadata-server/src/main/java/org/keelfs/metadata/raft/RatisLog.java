@@ -29,14 +29,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The log of a leader, for one Raft term. It drives a {@link Proposer}: commands are applied on the
- * submitting thread under a lock, and one committer thread sends the entries. The first entry that
- * fails ends the log. All calls then fail with UNREACHABLE. Thread-safe.
+ * The metadata log of a Raft leader, for one term. It drives a {@link Proposer}: commands are
+ * applied on the submitting thread under a lock, and one committer thread sends the entries. The
+ * first entry that fails terminates the log, after which all calls fail with UNREACHABLE.
+ * Thread-safe.
  */
 public final class RatisLog implements MetadataLog {
     private static final Logger LOG = LoggerFactory.getLogger(RatisLog.class);
 
-    /** Commands wait while more rows than this are not committed, bytes of heap. */
+    /** Commands wait while the uncommitted rows take more heap bytes than this. */
     private static final long PENDING_BYTES_MAX = 16 << 20;
 
     /** A closing log waits this long for its last records. */
@@ -106,7 +107,7 @@ public final class RatisLog implements MetadataLog {
         return ended;
     }
 
-    /** Runs the action at the end, with the reason, before any waiting call fails. */
+    /** Runs the action when the log terminates, with the reason, before any waiting call fails. */
     public void onEnd(Consumer<String> action) {
         var _ = end.thenAccept(action);
     }
@@ -277,7 +278,9 @@ public final class RatisLog implements MetadataLog {
         reached.forEach(waiter -> waiter.done.complete(position));
     }
 
-    /** Ends the log. No command and no read is under way on return, or begins afterwards. */
+    /**
+     * Terminates the log. On return no command or read is in progress, and none begins afterwards.
+     */
     void end(String reason) {
         List<Pending> lost;
         lock.lock();

@@ -20,18 +20,18 @@ import org.keelfs.metadata.log.replicated.Applier;
 import org.keelfs.schema.proto.Rows.LogEntry;
 
 /**
- * Ratis' state machine: it writes committed entries to the database. The database stores no Raft
- * index. After a start Ratis repeats the entries behind the snapshot, and the {@link Applier} skips
- * those that the database has.
+ * Ratis' state machine, which writes committed entries to the database. The database stores no Raft
+ * index. After a start Ratis replays the entries that follow the snapshot, and the {@link Applier}
+ * skips those that the database already has.
  */
 final class TableMachine extends BaseStateMachine {
-    /** The answer for an entry that counts. Other entries get an empty answer. */
+    /** The reply for a valid entry. Entries that are ignored get an empty reply. */
     private static final Message COUNTS = Message.valueOf("y");
 
     /** A snapshot is due after this much log. A start reads at most about that much. */
     private static final long SNAPSHOT_BYTES = 32 << 20;
 
-    /** Each entry counts with this size too, for the heap of Ratis' index. */
+    /** Overhead added to the size of each entry, for the heap of Ratis' index. */
     private static final int ENTRY_BYTES = 512;
 
     /** What the machine tells its server. No method blocks for long. */
@@ -94,7 +94,7 @@ final class TableMachine extends BaseStateMachine {
         }
     }
 
-    /** Whether the answer of {@link #applyTransaction} says that the entry counts. */
+    /** Whether the reply of {@link #applyTransaction} says that the entry was valid. */
     static boolean counts(Message answer) {
         return !answer.getContent().isEmpty();
     }

@@ -34,26 +34,34 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes and releases the holds of backups (docs/design/backups.md). The next leader continues from
- * the tables. Confined to the service's executor.
+ * Creates and releases the holds of backups (docs/design/backups.md). A metadata backup refers to
+ * chunks that may later be changed or deleted, so a hold preserves them with a hidden snapshot of
+ * every volume. Holds are released when they are too old or too many, or when space runs short. The
+ * state is in the tables, from which the next leader continues. Confined to the service's executor.
  */
 public final class BackupHolds {
     private static final Logger LOG = LoggerFactory.getLogger(BackupHolds.class);
 
-    /** Also those whose release waits for nodes. A mark has room for twice as many. */
+    /**
+     * Maximum number of holds, including those whose release waits for nodes. A log mark has space
+     * for twice as many.
+     */
     private static final int HOLDS_MAX = 32;
 
     private static final long LOOK_NS = TimeUnit.MILLISECONDS.toNanos(500);
 
-    /** Time for the space of one hold to come back, before the next one goes. */
+    /** Time allowed for the space of one released hold to be freed, before the next is released. */
     private static final long SPACE_PAUSE_NS = TimeUnit.MINUTES.toNanos(1);
 
-    /** A timer that fails tries again much earlier. The failure of a removed host must end. */
+    /**
+     * How long a failed backup is reported. A failing timer retries much earlier, and the failure
+     * of a removed host must not be shown forever.
+     */
     private static final long FAILURE_SHOWN_MS = TimeUnit.DAYS.toMillis(2);
 
     /**
-     * @param count the newest backups that are held
-     * @param alertAfterMs age at which a nightly backup is overdue; 0: never
+     * @param count how many of the newest backups are held
+     * @param alertAfterMs age at which a nightly backup is overdue, or 0 for never
      * @param releaseAfterMs how long space must be short before a hold is released for it
      */
     public record Policy(int count, long alertAfterMs, long releaseAfterMs) {}
@@ -104,7 +112,7 @@ public final class BackupHolds {
         this.notFullNs = lookedNs;
     }
 
-    /** Adds the call that this service answers. */
+    /** Adds the call that this service handles. */
     public void addTo(RpcRoutes routes) {
         routes.add(
                 Rpcs.BACKUP_HOLD,
@@ -116,11 +124,12 @@ public final class BackupHolds {
     }
 
     /**
-     * Makes a hold.
+     * Creates a hold.
      *
      * @param waits see {@link SnapshotMaker#createAll}
-     * @param checkpoint runs in the task of the hold's record, and gets the end of its sync. It
-     *     copies the database after that end, before the executor runs another task
+     * @param checkpoint runs in the task that submits the hold's record, and receives the future of
+     *     its sync. It copies the database once that sync completes, before the executor runs
+     *     another task
      * @throws FsException with the reason why this backup gets no hold
      * @throws RpcException BUSY if it may get one soon
      */
@@ -252,8 +261,8 @@ public final class BackupHolds {
     }
 
     /**
-     * The snapshots of a pending restore stay without their hold too: they protect the chunks of
-     * later backups.
+     * Deletes the snapshots that no hold needs. Those of a pending restore are kept even without
+     * their hold, because they protect the chunks of later backups.
      */
     private void sweep() {
         BackupState state = log.read(Holds::state);

@@ -41,10 +41,13 @@ public final class BackupService implements AutoCloseable {
     /** A slow link of 2 Mbit/s takes 2 s for a piece. */
     private static final int PIECE_BYTES = 512 << 10;
 
-    /** The timers of five metadata hosts may come at once. */
+    /** Maximum number of concurrent backups. The timers of five metadata hosts may fire at once. */
     private static final int BACKUPS_MAX = 5;
 
-    /** A checkpoint keeps deleted files on the disk, so a stopped caller must not keep it. */
+    /**
+     * A backup is abandoned after its caller has been idle this long, because a checkpoint keeps
+     * deleted files on the disk.
+     */
     private static final long IDLE_NS = TimeUnit.MINUTES.toNanos(2);
 
     /** A waiting thread notices the end of its connection after this time. */
@@ -81,7 +84,7 @@ public final class BackupService implements AutoCloseable {
         this.threads = threads;
     }
 
-    /** Adds the call that this service answers. */
+    /** Adds the calls that this service handles. */
     public void addTo(RpcRoutes routes) {
         routes.add(Rpcs.BACKUP, this::onRequest);
         CallAnswers.route(
@@ -123,7 +126,10 @@ public final class BackupService implements AutoCloseable {
         }
     }
 
-    /** One backup. A full piece is the answer to one call, and the thread waits for the next. */
+    /**
+     * One backup in progress. Each full piece is sent as the reply to one call, and the thread then
+     * waits for the next call.
+     */
     private final class Transfer extends OutputStream {
         private final RpcPeer peer;
         private final BlockingQueue<RpcRequest> calls = new ArrayBlockingQueue<>(1);
@@ -157,7 +163,8 @@ public final class BackupService implements AutoCloseable {
                     long bytes = Files.isDirectory(file) ? 0 : Files.size(file);
                     reply.setTotalBytes(reply.getTotalBytes() + bytes);
                 }
-                // After the checkpoint: one that has a key must not leave in clear.
+                // Read the key after the checkpoint, so that a checkpoint that contains a key is
+                // never sent unencrypted.
                 byte[] key = log.read(tables -> tables.authority().backupKey());
                 LOG.info(
                         "'{}' fetches {} backup",
@@ -244,7 +251,7 @@ public final class BackupService implements AutoCloseable {
         }
     }
 
-    /** Ends all backups. Their threads delete the checkpoints. */
+    /** Aborts all backups. Their threads delete the checkpoints. */
     @Override
     public void close() {
         held.drop();

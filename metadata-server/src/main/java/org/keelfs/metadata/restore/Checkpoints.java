@@ -25,18 +25,25 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes the checkpoints of backups, each at the record of its hold. The timers of all hosts share
- * one. Thread-safe; calls wait for each other.
+ * Makes the database checkpoints for backups. Each is taken at the log record of its hold, so that
+ * it matches the chunks that the hold preserves. The nightly timers of all hosts share one
+ * checkpoint. Thread-safe; calls wait for each other.
  */
 public final class Checkpoints {
     private static final Logger LOG = LoggerFactory.getLogger(Checkpoints.class);
 
-    /** An unreachable mount is suspended earlier. */
+    /**
+     * How long to wait for mounts to yield. An unreachable mount is suspended before this time is
+     * up.
+     */
     private static final long PATIENCE_NS = TimeUnit.SECONDS.toNanos(60);
 
     private static final long RETRY_MS = 500;
 
-    /** A mount may just be slow. Each attempt holds the layouts back for two seconds. */
+    /**
+     * Number of refusals after which the backup stops waiting for mounts. A mount may just be slow,
+     * but each attempt blocks layout requests for two seconds.
+     */
     private static final int REFUSALS_MAX = 2;
 
     private final ServiceContext context;
@@ -68,9 +75,9 @@ public final class Checkpoints {
     /**
      * Makes a checkpoint, and returns its hold.
      *
-     * @param store does not exist yet
-     * @param shared a directory in which the checkpoint may stay for other timers; null: the backup
-     *     is made by hand
+     * @param store the checkpoint's directory, which must not exist yet
+     * @param shared a directory in which the checkpoint may stay for other timers, or null for a
+     *     manual backup
      */
     BackupHold make(Path store, @Nullable Path shared) throws IOException, InterruptedException {
         lock.lockInterruptibly();
@@ -153,7 +160,10 @@ public final class Checkpoints {
         }
     }
 
-    /** Only the executor changes the rows of volumes. */
+    /**
+     * Takes the checkpoint at the hold's record by pausing the executor, which alone changes the
+     * rows of volumes.
+     */
     private CompletableFuture<BackupHold> atRecord(
             CompletableFuture<BackupHold> durable, Path store) {
         long beganNs = System.nanoTime();
@@ -175,7 +185,10 @@ public final class Checkpoints {
         return copied;
     }
 
-    /** A checkpoint keeps deleted files of the database on the disk. Never waits. */
+    /**
+     * Deletes the shared checkpoint if it is stale, because it keeps deleted database files on the
+     * disk. Never waits.
+     */
     void dropIfStale() {
         if (nightly instanceof Nightly last && !isCurrent(last) && lock.tryLock()) {
             try {

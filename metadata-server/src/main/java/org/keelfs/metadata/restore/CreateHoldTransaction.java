@@ -11,14 +11,14 @@ import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.proto.BackupProto.BackupHold;
 
 /**
- * Adds a hidden snapshot to each volume, and answers their hold.
+ * Creates a backup hold by adding a hidden snapshot to each volume, and returns the hold.
  *
- * @param id above that of each earlier hold
+ * @param id higher than that of every earlier hold
  * @param yielded the volumes whose writers have all yielded
  */
 public record CreateHoldTransaction(long id, Set<Integer> yielded, long nowMs)
         implements Transaction<BackupHold> {
-    /** Volumes in a message. */
+    /** Maximum number of volumes named in a message. */
     private static final int NAMED_MAX = 3;
 
     @Override

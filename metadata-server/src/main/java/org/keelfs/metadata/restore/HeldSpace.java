@@ -15,8 +15,8 @@ import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeRow;
 
 /**
- * Knows how much space backups hold, and whether programs need it. Confined to the service's
- * executor.
+ * Tracks how much space the holds of backups occupy, and whether the cluster is so full that
+ * applications need it. Confined to the service's executor.
  */
 public final class HeldSpace {
     /** Below this free share, only the newest backup is held. */
@@ -33,7 +33,7 @@ public final class HeldSpace {
 
     private static final long PAUSE_NS = TimeUnit.SECONDS.toNanos(2);
 
-    /** The need for space. */
+    /** How short of space the cluster is. */
     enum Pressure {
         NONE,
         LOW,

@@ -10,7 +10,10 @@ import org.keelfs.wire.proto.BackupProto.BackupState;
 import org.keelfs.wire.proto.BackupProto.HoldList;
 import org.keelfs.wire.proto.BackupProto.PendingRestore;
 
-/** The small commands on the row of the backups. Each answers whether it has changed the row. */
+/**
+ * The small commands on the row that holds the state of backups. Each returns whether it has
+ * changed the row.
+ */
 public sealed interface HoldStep extends Transaction<Boolean> {
     /** Changes the row. */
     void change(BackupState.Builder state, Tables tables);
@@ -26,7 +29,7 @@ public sealed interface HoldStep extends Transaction<Boolean> {
                 .forEach(hold -> hold.setState(State.RELEASING));
     }
 
-    /** The file of a backup is durable on the caller's host. */
+    /** Records that the file of a backup is durable on the caller's host. */
     record Confirm(BackupHold backup, String caller, boolean nightly) implements HoldStep {
         @Override
         public void change(BackupState.Builder state, Tables tables) {
@@ -46,7 +49,7 @@ public sealed interface HoldStep extends Transaction<Boolean> {
         }
     }
 
-    /** A nightly backup has failed. */
+    /** Records that a nightly backup has failed. */
     record Fail(String why, String caller, long nowMs) implements HoldStep {
         @Override
         public void change(BackupState.Builder state, Tables tables) {
@@ -54,7 +57,7 @@ public sealed interface HoldStep extends Transaction<Boolean> {
         }
     }
 
-    /** Later marks leave these holds out. */
+    /** Begins to release these holds, so that later log marks omit them. */
     record BeginRelease(List<Long> holds, boolean forSpace) implements HoldStep {
         @Override
         public void change(BackupState.Builder state, Tables tables) {
@@ -63,7 +66,10 @@ public sealed interface HoldStep extends Transaction<Boolean> {
         }
     }
 
-    /** Most nodes have stored a mark without these holds. So their snapshots may go. */
+    /**
+     * Completes a release once most nodes have stored a log mark without these holds. Their
+     * snapshots may then be deleted.
+     */
     record EndRelease(List<Long> holds) implements HoldStep {
         @Override
         public void change(BackupState.Builder state, Tables tables) {
@@ -83,7 +89,7 @@ public sealed interface HoldStep extends Transaction<Boolean> {
         @Override
         public void change(BackupState.Builder state, Tables tables) {
             release(state, hold -> Holds.denies(mark, hold));
-            // Without snapshots of its own, this server would let programs write the chunks of
+            // Without snapshots of its own, this server would let applications write the chunks of
             // later backups.
             State later = state.getRestore().getHold() == 0 ? State.RELEASING : State.ADOPTED;
             mark.getIdsList().stream()
@@ -93,7 +99,9 @@ public sealed interface HoldStep extends Transaction<Boolean> {
         }
     }
 
-    /** Finds the hold of a copy that has not changed yet. */
+    /**
+     * Begins a restore, and finds the hold of the database copy, which must not have changed yet.
+     */
     record BeginRestore(boolean accept) implements HoldStep {
         @Override
         public void change(BackupState.Builder state, Tables tables) {
@@ -121,9 +129,9 @@ public sealed interface HoldStep extends Transaction<Boolean> {
     }
 
     /**
-     * A search for replicas has ended.
+     * Records the outcome of a search for replicas.
      *
-     * @param obstacle empty: the restore is exact
+     * @param obstacle why the restore is not exact, or empty if it is
      */
     record Judge(String obstacle) implements HoldStep {
         @Override

@@ -12,17 +12,24 @@ import org.keelfs.wire.proto.BackupProto.BackupHold.State;
 import org.keelfs.wire.proto.BackupProto.BackupState;
 import org.keelfs.wire.proto.BackupProto.HoldList;
 
-/** Reads the row of the backups, and decides about holds (docs/design/backups.md). Pure. */
+/**
+ * Reads the row with the state of backups, and decides about their holds, which preserve the chunks
+ * that a backup refers to (docs/design/backups.md). Pure.
+ */
 public final class Holds {
     /**
-     * The timers of all hosts share one hold within this time. An unconfirmed one goes after it.
+     * The timers of all hosts share one hold within this time. An unconfirmed hold expires after
+     * it.
      */
     static final long UNCONFIRMED_MS = TimeUnit.HOURS.toMillis(2);
 
-    /** Deleted files must not stay for ever after the last backup. */
+    /**
+     * A confirmed hold expires after this time, so that deleted files do not stay forever after the
+     * last backup.
+     */
     private static final long CONFIRMED_MS = TimeUnit.DAYS.toMillis(14);
 
-    /** As many as can be fetched at a time. */
+    /** Maximum number of unconfirmed holds: as many as backups can be fetched at a time. */
     private static final int UNCONFIRMED_MAX = 5;
 
     private Holds() {}
@@ -106,8 +113,8 @@ public final class Holds {
     }
 
     /**
-     * Why the chunks of a restored database may be gone or changed. Empty: they were held, as far
-     * as the marks so far say.
+     * Says why the chunks of a restored database may be gone or changed. Returns an empty string if
+     * they were held, according to the marks seen so far.
      */
     public static String inexact(BackupState state) {
         long id = state.getRestore().getHold();

@@ -9,18 +9,19 @@ import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.proto.MetadataProto.LogMark;
 
 /**
- * Raises all counters above what a lost part of the log may have drawn, and begins the search for
- * the replicas of all chunks.
+ * Prepares a database that turned out to be an older copy. It raises all counters above what the
+ * lost part of the log may have allocated, so that no id is reused, and begins the search for the
+ * replicas of all chunks.
  *
- * @param mark of the lost part
+ * @param mark a log mark from the lost part
  */
 public record JumpTransaction(LogMark mark) implements Transaction<Boolean> {
     /**
-     * @param margin far more than the server draws between two heartbeats
+     * @param margin far more than the server allocates between two heartbeats
      */
     private record Jump(Counter counter, long margin) {}
 
-    /** Inode numbers jump less, because old programs cannot take more than 32 bits. */
+    /** Inode numbers jump less, because old applications cannot handle more than 32 bits. */
     private static final List<Jump> JUMPS =
             List.of(
                     new Jump(Counter.EPOCH, 1L << 32),

@@ -39,9 +39,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Gives nodes signed marks of the durable log, and examines the marks that nodes show. A mark that
- * the log does not know proves that the database is an older copy. Confined to the service's
- * executor.
+ * Detects that the database is an older copy, for example one restored from a backup. The server
+ * gives the nodes marks, which are signed positions of its durable log, and examines the marks that
+ * nodes show when they register. A mark that the log does not know proves that part of the log was
+ * lost. Confined to the service's executor.
  */
 public final class LogMarks {
     private static final Logger LOG = LoggerFactory.getLogger(LogMarks.class);
@@ -66,7 +67,7 @@ public final class LogMarks {
 
     private CompletableFuture<LogMark> last = new CompletableFuture<>();
 
-    /** Position of the log behind the last mark. */
+    /** Position of the log after the last mark was recorded. */
     private long markedAt = -1;
 
     /** The most nodes that a mark has named. */
@@ -117,14 +118,18 @@ public final class LogMarks {
 
     /**
      * Whether most nodes have shown their marks since the start, or have had the time for it. Until
-     * then the server gives out no session and no layout: their numbers may have been used.
+     * then the server issues no session and no layout, because their numbers may have been used
+     * already.
      */
     public boolean hasHeardMost() {
         heard = heard || hasWaited() || 2 * registered() > present().count();
         return heard;
     }
 
-    /** The same for all nodes, also those that joined after the copy was made. */
+    /**
+     * Whether all nodes have shown their marks or have had the time for it, including those that
+     * joined after the copy was made.
+     */
     public boolean hasHeardAll() {
         return hasWaited() || registered() >= Math.max(expectedNodes, present().count());
     }
@@ -258,7 +263,8 @@ public final class LogMarks {
                 "This server runs on an older copy of its database: '{}' knows a later state. All"
                         + " sessions end, and nothing is deleted or moved until `keelfs fsck --repair`",
                 witness);
-        // First, so that a synced jump implies it. The mounts have cached what is lost.
+        // Evict first, so that a synced jump implies it. The mounts have cached state that is
+        // lost.
         endSessions.run();
         apply(new JumpTransaction(mark));
         epochs.skipRange();

@@ -7,10 +7,10 @@ import org.keelfs.wire.proto.BackupProto.HoldList;
 import org.keelfs.wire.proto.MetadataProto.LogMark;
 
 /**
- * Records that nodes are told of a log position. Answers the mark, not yet signed.
+ * Records that nodes are told of a log position. Returns the mark, not yet signed.
  *
  * @param start random id of this start of the server
- * @param nodes how many are not removed
+ * @param nodes number of nodes that are not removed
  */
 public record MarkTransaction(long start, long position, int nodes)
         implements Transaction<LogMark> {

@@ -18,13 +18,13 @@ import org.keelfs.wire.proto.BackupProto.BackupHold;
 import org.keelfs.wire.proto.BackupProto.BackupState;
 
 /**
- * One step of a walk through the packed chunks. Only a tombstone leads a restore to a pack that is
- * younger than its backup, and tombstones leave the cluster with their nodes. So the nodes that
- * stay get new ones.
+ * One step of a walk through the erasure-coded (packed) chunks that gives the remaining nodes new
+ * tombstones. Only a tombstone leads a restore to a pack that is newer than its backup, and
+ * tombstones are lost when their nodes leave the cluster.
  *
  * @param after the last chunk of the previous step, or 0
  * @param staying the result of {@link #staying} when the walk began
- * @param epoch not below that of any chunk
+ * @param epoch an epoch that is not below that of any chunk
  */
 record RenewTombstonesTransaction(long after, List<NodeId> staying, long epoch)
         implements Transaction<Long> {
@@ -41,7 +41,7 @@ record RenewTombstonesTransaction(long after, List<NodeId> staying, long epoch)
                 .toList();
     }
 
-    /** Whether a hold exists, and these are other nodes than at the last walk. */
+    /** Whether a hold exists, and the set of nodes has changed since the last walk. */
     static boolean isDue(BackupState state, List<NodeId> staying) {
         return state.getHoldsCount() > 0
                 && !staying.isEmpty()

@@ -8,11 +8,11 @@ import org.keelfs.schema.RevocationRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.wire.proto.BackupProto.BackupState;
 
-/** The small commands around a restore. Each answers whether it has changed something. */
+/** The small commands that belong to a restore. Each returns whether it has changed something. */
 public sealed interface RestoreStep extends Transaction<Boolean> {
     /**
-     * Skips chunk ids at each start. No mark tells of those that were drawn after the last
-     * heartbeat.
+     * Skips chunk ids at each start, because no mark reveals the ids that were allocated after the
+     * last heartbeat.
      */
     record SkipChunkIds() implements RestoreStep {
         private static final long SKIPPED = 1 << 20;
@@ -24,7 +24,9 @@ public sealed interface RestoreStep extends Transaction<Boolean> {
         }
     }
 
-    /** An earlier jump covers all marks of this start of the server. */
+    /**
+     * Records that an earlier jump of the counters covers all marks of this start of the server.
+     */
     record Cover(long start) implements RestoreStep {
         @Override
         public Boolean apply(Tables tables) {
@@ -34,8 +36,8 @@ public sealed interface RestoreStep extends Transaction<Boolean> {
     }
 
     /**
-     * A store that the copy does not know is back. It may have replicas of any chunk, also of one
-     * that was found elsewhere.
+     * Restarts the search for replicas, because a store that the database copy does not know has
+     * come back. It may have replicas of any chunk, even of one that was found elsewhere.
      */
     record SearchAgain() implements RestoreStep {
         @Override
@@ -47,7 +49,8 @@ public sealed interface RestoreStep extends Transaction<Boolean> {
     }
 
     /**
-     * A chunk is found with fewer replicas than its row had. No row of a chunk names its volume.
+     * Marks all volumes as resized, after a chunk was found with fewer replicas than its row had.
+     * All are marked because a chunk's row does not name its volume.
      */
     record ResizeAll() implements RestoreStep {
         @Override
@@ -57,12 +60,12 @@ public sealed interface RestoreStep extends Transaction<Boolean> {
         }
     }
 
-    /** Takes revocations back in that the copy lacks. */
+    /** Restores revocations that the database copy lacks. */
     record Revoke(List<RevocationRow> rows) implements RestoreStep {
         @Override
         public Boolean apply(Tables tables) {
             rows.forEach(tables::putRevocation);
-            // Any other value makes the nodes fetch the list.
+            // Any change of this value makes the nodes fetch the list.
             tables.addTo(Counter.REVOKED_MS, 1);
             return true;
         }
@@ -90,8 +93,8 @@ public sealed interface RestoreStep extends Transaction<Boolean> {
     }
 
     /**
-     * All nodes were searched, and an administrator accepts the result. Refused if the search has
-     * to begin anew.
+     * Completes the restore, after all nodes were searched and an administrator has accepted the
+     * result. Refused if the search has to begin anew.
      *
      * @param restore {@link Counter#RESTORE} when the search began
      */

@@ -11,8 +11,8 @@ import org.keelfs.schema.SessionRow;
 import org.keelfs.schema.Tables;
 
 /**
- * Makes a copy of the tables safe to run on, without any word from a node. Answers the time up to
- * which the former servers are revoked.
+ * Makes a restored copy of the tables safe to run on, without needing information from any node.
+ * Returns the time up to which the certificates of the former servers are revoked.
  *
  * @param servers names of the former metadata servers
  * @param secret replaces the secret of the tables

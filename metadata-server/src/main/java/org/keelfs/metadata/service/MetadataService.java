@@ -22,8 +22,10 @@ import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.Rpcs;
 
 /**
- * Takes all calls. They run one after another on the service's executor, which owns all state in
- * memory. The transport has already checked the role of the caller.
+ * The entry point for all calls to the metadata server. Calls run one after another on the
+ * service's executor, which owns all state in memory. Calls that depend on the storage nodes are
+ * delayed or refused until the nodes have registered, and untrusted callers are subject to budgets.
+ * The transport has already checked the role of the caller.
  */
 public final class MetadataService implements RpcHandler {
     private final Executor executor;
@@ -34,8 +36,8 @@ public final class MetadataService implements RpcHandler {
     private final Sessions sessions;
 
     /**
-     * The unanswered call of each caller and method, for {@link Rpc.Trait#ONE_AT_A_TIME}. Any
-     * thread.
+     * The call in progress for each caller and method, for {@link Rpc.Trait#ONE_AT_A_TIME}. Used by
+     * any thread.
      */
     private final Map<List<?>, RpcRequest> running = new ConcurrentHashMap<>();
 
@@ -119,8 +121,8 @@ public final class MetadataService implements RpcHandler {
             CallAnswers.fail(rpc, refused);
         } catch (RuntimeException bug) {
             CallAnswers.fail(rpc, bug);
-            // The tables change all or nothing, but leases do not. Only if they are broken now does
-            // the server end: mounts reclaim them after the restart.
+            // The tables change atomically, but leases do not. The server terminates only if the
+            // leases are now inconsistent; mounts reclaim them after the restart.
             leases.invariants();
         }
     }

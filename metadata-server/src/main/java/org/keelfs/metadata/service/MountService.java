@@ -43,9 +43,9 @@ import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 import org.keelfs.wire.proto.MetadataProto.UnusedChunk;
 
 /**
- * Finds the session of each call of a mount, and hands the call to the service that answers it.
+ * Finds the session of each call of a mount, and passes the call to the service that handles it.
  *
- * @param statfs answers STATFS for the volume with this number
+ * @param statfs handles STATFS for the volume with this number
  */
 public record MountService(
         MetadataLog log,
@@ -61,7 +61,7 @@ public record MountService(
         void answer(RpcRequest rpc, Session session, M request);
     }
 
-    /** Adds the calls that this service answers. */
+    /** Adds the calls that this service handles. */
     public void addTo(RpcRoutes routes) {
         routes.add(Rpcs.OPEN_SESSION, sessions::open);
         routes.add(Rpcs.RENEW, sessions::renew);
@@ -113,7 +113,7 @@ public record MountService(
         }
     }
 
-    /** A file that a mount has just made may have no row yet. */
+    /** Handles a lock request. A file that a mount has just created may have no row yet. */
     private void lock(RpcRequest rpc, LockRequest request) {
         Session session =
                 request.hasReclaim()
@@ -126,7 +126,7 @@ public record MountService(
         if (log.read(t -> NamespaceReads.isOfOtherVolume(t, session.volume(), inode))) {
             throw new RpcException(RpcStatus.REFUSED, inode + " is in another volume");
         }
-        // A session that has lost its right can still give its locks up.
+        // A session that has lost its permission can still release its locks.
         boolean takes = request.hasLock() || request.hasTest() || request.hasReclaim();
         boolean forbidden =
                 takes
@@ -192,7 +192,10 @@ public record MountService(
         return reply;
     }
 
-    /** The lease on a new file comes when its creation is durable. The mount asks again then. */
+    /**
+     * Delays a reply with ENOLCK until the log is synced. The lease on a new file is granted when
+     * its creation is durable, so the mount's retry then finds it.
+     */
     private CompletableFuture<LayoutReply> delayIfUnleased(LayoutReply reply) {
         return reply.getLayoutsList().stream()
                         .anyMatch(one -> one.getErrno() == Errno.ENOLCK.number())

@@ -29,7 +29,7 @@ import org.keelfs.wire.proto.NodeProto.SignedCapability;
  */
 public record NeededNodesService(
         ServiceContext context, SessionGate gate, SessionService sessions, NodeTable nodes) {
-    /** A write succeeds if {@code majority} of these nodes answer. */
+    /** A write succeeds if {@code majority} of these nodes respond. */
     private record Quorum(List<NodeId> nodes, int majority) {}
 
     public void addTo(RpcRoutes routes) {

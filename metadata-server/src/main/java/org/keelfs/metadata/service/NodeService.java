@@ -52,7 +52,11 @@ import org.keelfs.wire.proto.RelayProto.LocatedNode;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Calls of storage nodes. Confined to the service's executor. */
+/**
+ * Handles the calls of storage nodes: registration, heartbeats, chunk reports and address lookups.
+ * The replies also tell a node which chunks to delete, and bring it keys, revocations and log
+ * marks. Confined to the service's executor.
+ */
 public final class NodeService {
     private static final Logger LOG = LoggerFactory.getLogger(NodeService.class);
 
@@ -94,7 +98,7 @@ public final class NodeService {
         this.marks = marks;
     }
 
-    /** Adds the calls that this service answers. */
+    /** Adds the calls that this service handles. */
     public void addTo(RpcRoutes routes) {
         routes.add(Rpcs.REGISTER_NODE, this::register);
         routes.add(Rpcs.HEARTBEAT, this::heartbeat);
@@ -137,7 +141,9 @@ public final class NodeService {
         return answer;
     }
 
-    /** The table changes first: the next registration depends on it. */
+    /**
+     * Admits a node. The node table is updated first, because the next registration depends on it.
+     */
     private void admit(RpcRequest rpc, RegisterNodeRequest request, NodeRow row) {
         var before = nodes.node(row.id());
         boolean lost =
@@ -297,7 +303,10 @@ public final class NodeService {
                 unreadable);
     }
 
-    /** A node may lie about its disk. Up to 4 PiB, sums and percentages do not overflow. */
+    /**
+     * Clamps a reported size, because a node may lie about its disk. Up to 4 PiB, sums and
+     * percentages do not overflow.
+     */
     private static long plausible(long bytes) {
         return Math.clamp(bytes, 0, 1L << 52);
     }

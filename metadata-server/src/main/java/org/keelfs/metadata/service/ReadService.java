@@ -49,13 +49,13 @@ import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesRequest;
 import org.keelfs.wire.proto.MetadataProto.ReclaimedLease;
 
 /**
- * Reads the namespace, and grants the leases under which a mount may cache the result. The lease
- * comes first and the read second: so the result is valid while the mount holds the lease. Modes
- * may change during the wait for a lease, so they are checked before and after it. Confined to the
- * service's executor.
+ * Serves the requests that read the namespace, and grants the leases under which a mount may cache
+ * the results. The lease is granted before the rows are read, so that the result stays valid for as
+ * long as the mount holds the lease. File modes can change while a request waits for a lease, so
+ * permissions are checked both before and after the wait. Confined to the service's executor.
  */
 public final class ReadService {
-    /** A call for many leases waits this long for busy files. */
+    /** How long a request for many leases waits for busy files. */
     private static final long BATCH_NS = 1_000_000_000L;
 
     private final MetadataLog log;
@@ -120,8 +120,9 @@ public final class ReadService {
     }
 
     /**
-     * Sends an answer that no lease covers, when everything that it shows is durable. An answer
-     * with a lease must not wait: its recall could overtake it.
+     * Sends a reply that no lease covers, once everything that it reveals is durable. A reply that
+     * grants a lease must not be delayed like this, because the recall of that lease could overtake
+     * it.
      */
     private void replyUnleased(RpcRequest rpc, MessageLite reply) {
         CallAnswers.send(rpc, log.syncRead().thenApply(_ -> reply));
@@ -163,8 +164,8 @@ public final class ReadService {
             rpc.reply(lookupReply(session, request, found, lease));
             return;
         }
-        // Another mount writes the file. Wait for its lease, then look again: the name may refer to
-        // another inode by then.
+        // Another mount is writing the file. Wait for the lease, then repeat the lookup, because
+        // the name may refer to another inode by then.
         leases.request(
                 session.id(),
                 List.of(LeaseNeed.read(id)),
@@ -184,7 +185,10 @@ public final class ReadService {
         }
     }
 
-    /** The inode of the name. Null: the name has none, and the call is answered with the error. */
+    /**
+     * Returns the inode that the name refers to. If the lookup fails, replies to the request with
+     * the error and returns null.
+     */
     private @Nullable Shown found(RpcRequest rpc, Session session, LookupRequest request) {
         try {
             return log.read(tables -> find(tables, session, request));
@@ -266,7 +270,8 @@ public final class ReadService {
     void getInode(RpcRequest rpc, Session session, GetInodeRequest request) {
         InodeId id = new InodeId(request.getInode());
         if (leases.held(session.id(), id).mode() == LeaseMode.NONE) {
-            // A holder adds no lease, and may need this answer before it can return one.
+            // Only a new lease needs space in the lease table. A holder adds none, and may need
+            // this reply before it can return one.
             leases.requireRoom();
         }
         Errno refused = gate.refusal(session, id, Use.STAT);
@@ -333,7 +338,7 @@ public final class ReadService {
         }
     }
 
-    /** Grants WRITE on many files of the session's volume. Leaves out the busy ones. */
+    /** Grants WRITE leases on many files of the session's volume, skipping the busy ones. */
     void acquireMany(RpcRequest rpc, Session session, AcquireLeasesRequest request) {
         leases.requireRoom();
         List<InodeId> inodes =
@@ -410,7 +415,10 @@ public final class ReadService {
         rpc.reply(reply.build());
     }
 
-    /** Two honest sessions never reclaim conflicting leases. The server believes the role root. */
+    /**
+     * Reclaims one lease. Two honest sessions never reclaim conflicting leases, so in a conflict
+     * the server trusts the session with the role root and evicts the unprivileged one.
+     */
     private @Nullable LeaseState reclaim(Session session, InodeId id, LeaseMode mode) {
         if (!session.rights().isLimited()) {
             leases.evictAgainst(session.id(), id, mode, gate::isLimited);
@@ -443,7 +451,10 @@ public final class ReadService {
                         }));
     }
 
-    /** Waits for the leases of all entries. One by one they would cost a round trip each. */
+    /**
+     * Waits for the leases of all entries on the page, because requesting them one by one would
+     * cost the mount a round trip each.
+     */
     private void pageWithLeases(RpcRequest rpc, Session session, ReadDirectoryRequest request) {
         InodeId directory = new InodeId(request.getInode());
         List<LeaseNeed> needs = log.read(tables -> needs(tables, session, request));
@@ -484,13 +495,16 @@ public final class ReadService {
         return write ? LeaseNeed.write(entry.inode()) : LeaseNeed.read(entry.inode());
     }
 
-    /** Waits for the leases of many files. One busy file must not hold up all the others. */
+    /**
+     * Waits for the leases of many files, with a timeout so that one busy file does not hold up all
+     * the others.
+     */
     private final class BatchWaiter implements LeaseDriver.CallWaiter {
         private final RpcRequest rpc;
         private final Session session;
         private final Runnable answer;
 
-        /** End of the wait; 0: not known yet. */
+        /** The deadline of the wait, or 0 until it has been set. */
         private long untilNs;
 
         BatchWaiter(RpcRequest rpc, Session session, Runnable answer) {
@@ -541,7 +555,8 @@ public final class ReadService {
     private ReadDirectoryReply page(
             Session session, ReadDirectoryRequest request, LeaseState lease) {
         int count = count(request);
-        // Without the directory's lease a file may be so new that its maker has no grant yet.
+        // Without the directory's lease, a file may be so new that the mount that created it has
+        // not received its own grant yet.
         boolean attributes = request.getAttributes() && lease.mode() != LeaseMode.NONE;
         try {
             return log.read(

@@ -17,22 +17,31 @@ import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeRow;
 
 /**
- * Decides whether a session that renews may take longer with a recall. Confined to the service's
+ * Decides whether a session may exceed the deadline of a lease recall. A holder has to flush its
+ * changes before it returns a lease, which can be slow through no fault of its own: the metadata
+ * log may be stalled, or storage nodes may be unreachable or full. In these cases, and while it
+ * reports progress, a session that keeps renewing gets more time. Confined to the service's
  * executor.
  */
 public final class RecallExcuses {
 
-    /** Of a longer file, any silent or full node may have a chunk. */
+    /**
+     * The most chunks that are examined. A longer file is assumed to have chunks on any unreachable
+     * or full node.
+     */
     private static final int CHUNKS_MAX = 256;
 
-    /** A sync of the log that takes longer than this is not just one of a busy disk. */
+    /**
+     * A log sync that takes longer than this is considered stalled, rather than slowed by a busy
+     * disk.
+     */
     private static final long STALLED_NS = 1_000_000_000;
 
     private final ServiceContext context;
     private final NodeTable nodes;
     private final ServerDisk disk;
 
-    /** The latest sync of the log that this class has asked for, and its start. */
+    /** The latest log sync that this class requested, and the time when it began. */
     private CompletableFuture<Long> sync = CompletableFuture.completedFuture(0L);
 
     private long syncBeganNs;
@@ -45,11 +54,11 @@ public final class RecallExcuses {
 
     /** See {@link org.keelfs.metadata.lease.table.LeaseEffects#excuses}. */
     boolean hold(Session session, InodeId inode, boolean progressed, long waitedNs) {
-        // A session below the role root may lie about its progress.
+        // An unprivileged session may lie about its progress.
         boolean trusted =
                 !session.rights().isLimited() || waitedNs < LeaseTable.LIMITED_RECALL_NS_MAX;
         if (isLogStalled() || (trusted && disk.holdsBack(session.id()))) {
-            return true; // Its queue must precede the return.
+            return true; // Its queued operations must precede the lease return.
         }
         boolean believed = progressed && trusted;
         return context.log()
@@ -71,8 +80,8 @@ public final class RecallExcuses {
     }
 
     /**
-     * Whether the server itself misses the nodes or the space for a chunk of the file, or for a new
-     * one.
+     * Whether, in the server's own view, too few nodes are reachable and have free space to write a
+     * chunk of the file or a new chunk.
      */
     private boolean missesNodes(Tables tables, InodeRow file) {
         long nowNs = context.clock().nanoTime();

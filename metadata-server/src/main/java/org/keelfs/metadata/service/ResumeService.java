@@ -39,13 +39,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Lets suspended sessions resume, and stamps the inodes that others lock meanwhile
- * (docs/design/suspension.md). Confined to the service's executor.
+ * Lets a suspended session resume. While a session is suspended, others may break its leases and
+ * locks, so on resumption this class recalls the leases that it needs and decides for each one
+ * whether the inode has changed in between. To detect conflicting locks, it also records a
+ * suspension epoch on each inode that another session locks (docs/design/suspension.md). Confined
+ * to the service's executor.
  */
 public final class ResumeService {
     private static final Logger LOG = LoggerFactory.getLogger(ResumeService.class);
 
-    /** About 100 bytes each. */
+    /** Size of the cache of durable epoch stamps. An entry takes about 100 bytes. */
     private static final int STAMPS_MAX = 10_000;
 
     private final ServiceContext context;
@@ -56,7 +59,7 @@ public final class ResumeService {
     private final LeaseTable table;
     private final LockDriver locks;
 
-    /** The stamps of locked inodes that are known to be durable. */
+    /** The suspension epochs that are known to be durably recorded on locked inodes. */
     private final Map<StampTransaction, Long> durableStamps = BoundedMap.lru(STAMPS_MAX);
 
     public ResumeService(
@@ -94,8 +97,8 @@ public final class ResumeService {
     }
 
     /**
-     * Recalls the leases that the session needs. A file that has changed already is not worth a
-     * recall.
+     * Begins a resumption by recalling the leases that the session needs. Files that it has already
+     * lost to a change are skipped, because a recall would gain nothing.
      */
     private void begin(RpcRequest rpc, ResumeRequest request) {
         Session session = sessions.requireOpen(rpc, request.getSession());
@@ -124,7 +127,7 @@ public final class ResumeService {
                     public void granted(long token, List<LeaseState> states) {
                         rpc.reply(begun(session));
                         if (needs.isEmpty()) {
-                            leases.applied(token); // A request without needs counts as a command.
+                            leases.applied(token); // Treated as a command if it needs no lease.
                         }
                     }
 
@@ -148,9 +151,11 @@ public final class ResumeService {
     }
 
     /**
-     * The verdict on a lease that was broken, and is granted again.
+     * Returns the verdict on a lease that was broken during the suspension and is now granted
+     * again.
      *
-     * @param byContents false for a mount of 0.2.0, which loses a file after any change of it
+     * @param byContents false for a mount of version 0.2.0, which loses a file after any change to
+     *     it
      */
     private LeaseVerdict ifBroken(Session session, InodeId id, boolean byContents) {
         long epoch = table.suspendedAt(session.id());
@@ -172,8 +177,8 @@ public final class ResumeService {
     }
 
     /**
-     * Judges the leases of a session. The other holders have returned theirs, so all stamps are
-     * there.
+     * Decides which leases a resuming session keeps. The other holders have returned their leases
+     * by now, so all of their changes are already stamped on the inodes.
      */
     void judge(RpcRequest rpc, Session session, ReclaimLeasesRequest request) {
         var reply = ReclaimLeasesReply.newBuilder();
@@ -187,7 +192,7 @@ public final class ResumeService {
                                 ? ifBroken(session, id, request.getByContents())
                                 : LeaseVerdict.KEPT;
             } else {
-                // No other session knows an inode whose creation is still in the queue.
+                // No other session can know an inode whose creation is still queued in this mount.
                 verdict =
                         claimed.getWrite()
                                         && log.read(
@@ -203,14 +208,16 @@ public final class ResumeService {
             reply.addVerdicts(verdict.ordinal())
                     .addGenerations(verdict == LeaseVerdict.LOST ? 0 : held.generation());
         }
-        // The mount drops bytes on this answer, so its stamps must be durable.
+        // The mount discards dirty data based on this reply, so the epoch stamps behind it must be
+        // durable.
         CallAnswers.send(rpc, log.syncRead().thenApply(_ -> reply.build()));
     }
 
     /**
-     * Whether a session that resumes has lost its locks on this inode.
+     * Whether a resuming session has lost its locks on this inode.
      *
-     * @param onlyShared whether all of them are shared, so that other shared locks are no conflict
+     * @param onlyShared whether all of its locks are shared, in which case other shared locks do
+     *     not conflict
      */
     boolean hasLostLocks(Session session, InodeId inode, boolean onlyShared) {
         if (!isResuming(session) || locks.holds(session.id(), inode)) {
@@ -225,8 +232,9 @@ public final class ResumeService {
     }
 
     /**
-     * Whether an inode may be locked now. Otherwise stamps it, and runs {@code again} when that is
-     * durable.
+     * Returns true if the inode may be locked now. Otherwise records the latest suspension epoch on
+     * the inode, so that a suspended session can detect the conflict later, and runs {@code again}
+     * once that is durable.
      */
     boolean isStampedElse(RpcRequest rpc, InodeId inode, boolean exclusive, Runnable again) {
         var stamping = new StampTransaction(inode, exclusive);
@@ -255,7 +263,7 @@ public final class ResumeService {
         Session session = sessions.requireReclaiming(rpc, request.getSession());
         sessions.requireAsked(request.getSession(), request.getServerIncarnation());
         if (!isResuming(session)) {
-            rpc.reply(ResumeReply.getDefaultInstance()); // The first answer was lost.
+            rpc.reply(ResumeReply.getDefaultInstance()); // The first reply was lost.
             return;
         }
         SessionId id = session.id();
@@ -283,7 +291,10 @@ public final class ResumeService {
                                 context.executor()));
     }
 
-    /** The mount of a session that is not suspended may still use its leases. */
+    /**
+     * Evicts a session on request. Only a suspended session can be evicted, because the mount of
+     * any other may still be using its leases.
+     */
     private void evict(RpcRequest rpc, EvictSessionRequest request) {
         var id = new SessionId(request.getSession());
         var reply = EvictSessionReply.newBuilder();

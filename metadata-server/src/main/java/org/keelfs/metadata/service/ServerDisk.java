@@ -12,7 +12,12 @@ import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The free space on the disk of the database. Thread-safe. */
+/**
+ * Watches the free space on the disk that holds the metadata database. Mounts acknowledge most
+ * operations before the server applies them, so the server cannot simply refuse them when the disk
+ * fills up. Instead it keeps a reserve: mounts return ENOSPC once only the reserve is left, and
+ * batches that add data have to wait once the reserve is nearly used up. Thread-safe.
+ */
 public final class ServerDisk {
     private static final Logger LOG = LoggerFactory.getLogger(ServerDisk.class);
 
@@ -26,8 +31,8 @@ public final class ServerDisk {
     private final long reserveBytes;
 
     /**
-     * @param directory of the server; it exists
-     * @param reserveBytes free space that no new name may use
+     * @param directory the server's directory, which must exist
+     * @param reserveBytes free space that new directory entries may not use
      */
     public ServerDisk(Path directory, long reserveBytes) throws IOException {
         this.disk = Files.getFileStore(directory);
@@ -39,19 +44,20 @@ public final class ServerDisk {
         return totalBytes;
     }
 
-    /** Free bytes without the reserve. */
+    /** Free bytes, excluding the reserve. */
     public long freeBytes() {
         return Math.max(0, usableBytes() - reserveBytes);
     }
 
-    /** Whether mounts must answer ENOSPC for new names and attributes. */
+    /** Whether mounts must return ENOSPC for new directory entries and attributes. */
     public boolean isFull() {
         return freeBytes() == 0;
     }
 
     /**
-     * Whether a batch has to wait. A mount has answered most commands already, so a refusal would
-     * lose them. The reserve takes what mounts decided before they learned that the disk is full.
+     * Whether a batch has to wait for disk space. The mount has already acknowledged most commands
+     * to its applications, so refusing them would lose them. The reserve absorbs the commands that
+     * mounts accepted before they learned that the disk is full.
      */
     boolean holdsBack(SubmitRequest batch) {
         boolean waits =

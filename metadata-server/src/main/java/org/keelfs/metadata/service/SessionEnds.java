@@ -38,16 +38,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Suspends and ends sessions, and sends them the recalls of the leases. Confined to the service's
- * executor.
+ * Carries out the decisions of the lease table: sends lease recalls to mounts, and suspends or
+ * evicts sessions. A suspension or an eviction is made durable in the log before the session's
+ * leases and locks can go to others. Confined to the service's executor.
  */
 public final class SessionEnds implements LeaseDriver.Port {
     private static final Logger LOG = LoggerFactory.getLogger(SessionEnds.class);
 
     /**
-     * A mount pins a file 5 to 6 s after its open(2), so a file with a younger lease may be open
-     * without a pin. Older leases get no provisional pin, because a sleeping host would otherwise
-     * keep the space of every file that it has ever listed.
+     * A mount pins a file 5 to 6 s after open(2), so a file with a lease younger than this may be
+     * open without a pin. Older leases get no provisional pin, because a sleeping host would
+     * otherwise retain the space of every file that it has ever listed.
      */
     private static final long RECENT_LEASE_NS = 10_000_000_000L;
 
@@ -65,9 +66,10 @@ public final class SessionEnds implements LeaseDriver.Port {
     private final MissedWriteTracker missedWrites;
     private final Map<SessionId, CompletableFuture<Void>> ending = new HashMap<>();
 
-    /* Sessions whose process has ended; another process has the lock of the mount now. No process
-     * is left that could send a late write, so their chunks need no fence. Otherwise removing the
-     * files of a killed mount would cost a round of promises for each chunk.
+    /*
+     * Sessions whose process has exited, as shown by another process now holding the mount's lock.
+     * Nothing is left that could send a late write, so their chunks need no fencing. Otherwise,
+     * removing the files of a killed mount would cost a round of promises for each chunk.
      */
     private final Set<SessionId> replaced = new HashSet<>();
     private boolean anyEvicted;
@@ -94,7 +96,10 @@ public final class SessionEnds implements LeaseDriver.Port {
         this.anyEvicted = log.read(Evicted::isAny);
     }
 
-    /** A mount reports the writes that nodes have missed, with a renewal or at its end. */
+    /**
+     * Records the writes that storage nodes have missed, which a mount reports with a renewal or
+     * when it closes its session.
+     */
     CompletableFuture<Long> onMissedWrites(Session session, MountReport report) {
         return missedWrites.onReport(
                 session.rights().role() == VolumeRole.READER
@@ -102,23 +107,23 @@ public final class SessionEnds implements LeaseDriver.Port {
                         : report);
     }
 
-    /** This connection has ended. Its mounts may be dead. */
+    /** Handles a closed connection. The mounts that used it may be dead. */
     void onClosed(RpcPeer peer) {
         sessions.budgets()
                 .runNow(peer.commonName(), () -> missedWrites.onSilent(sessions.detach(peer)));
     }
 
-    /** Whether a session was ever evicted that may still write. */
+    /** Whether any session has ever been evicted whose process may still write. */
     boolean isAnyEvicted() {
         return anyEvicted;
     }
 
     /**
-     * The mount of this session has started again, and the caller evicts the session. The returned
-     * future completes when the end of the session is recorded.
+     * Notes that the mount of this session has restarted. The caller evicts the session, and the
+     * returned future completes when the end of the session is recorded.
      *
      * @param open whether the session was open until now. The process of a session that is already
-     *     ending may still live.
+     *     ending may still be alive.
      */
     CompletableFuture<Void> onReplaced(SessionId id, boolean open) {
         if (open) {
@@ -128,9 +133,9 @@ public final class SessionEnds implements LeaseDriver.Port {
     }
 
     /**
-     * The end of the session is recorded.
+     * Cleans up after the end of a session has been recorded.
      *
-     * @param freeLeases gives its leases to others
+     * @param freeLeases releases the session's leases to other sessions
      */
     void onEnded(SessionId id, Runnable freeLeases) {
         sessions.remove(id);
@@ -139,7 +144,7 @@ public final class SessionEnds implements LeaseDriver.Port {
         locks.sessionEnded(id);
     }
 
-    // ---- calls of the leases ----
+    // ---- callbacks of the lease driver ----
 
     @Override
     public void recall(SessionId holder, List<LeaseDriver.Recalled> recalls) {
@@ -162,7 +167,8 @@ public final class SessionEnds implements LeaseDriver.Port {
                                 .setGeneration(recalled.generation())
                                 .setKeep(Wire.encode(recalled.keep())));
             }
-            // The return of the lease is the answer. Without it the lease table repeats the recall.
+            // The mount responds by returning the lease. If it does not, the lease table repeats
+            // the recall.
             if (request.getRecallsCount() > 0) {
                 peer.tell(Rpcs.RECALL, request.build());
             }

@@ -35,8 +35,10 @@ import org.keelfs.wire.proto.MetadataProto.ReclaimedLease;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 
 /**
- * Checks the calls of sessions against their rights (DESIGN, "Rights"), and tells the audit log of
- * refusals. Confined to the service's executor.
+ * Checks the requests of a session against its permissions (DESIGN, "Rights"), and reports denials
+ * to the audit log. The server cannot trust an unprivileged mount to enforce permissions itself, so
+ * it verifies that the session can reach each inode and may use it in the requested way. Confined
+ * to the service's executor.
  */
 public final class SessionGate {
     private final MetadataLog log;
@@ -61,7 +63,10 @@ public final class SessionGate {
                 id -> leases.held(session.id(), id).mode() != LeaseMode.NONE);
     }
 
-    /** Why the session may not use this inode, or null. ESTALE: the volume has no such inode. */
+    /**
+     * Returns the errno with which the session is denied this use of the inode, or null if it is
+     * allowed. ESTALE means that the volume has no such inode.
+     */
     public @Nullable Errno refusal(Session session, InodeId id, Use use) {
         Errno errno = log.read(tables -> refusal(tables, session, reach(tables, session), id, use));
         if (errno != null) {
@@ -71,7 +76,8 @@ public final class SessionGate {
     }
 
     /**
-     * The same for a call that may name a file whose creation is still in the queue of its mount.
+     * Like {@link #refusal}, but also admits a file whose creation is still queued in the session's
+     * mount.
      */
     @Nullable Errno refusalOrEarly(Session session, InodeId id, Use use) {
         Errno errno = refusal(session, id, use);
@@ -83,8 +89,8 @@ public final class SessionGate {
     }
 
     /**
-     * The inodes that the session may use. A mount asks for many at once on a guess, so the others
-     * are no refusals.
+     * Returns those of the inodes that the session may use. A mount requests many inodes
+     * speculatively, so the others are not audited as denials.
      */
     public Set<InodeId> allowed(Session session, List<InodeId> inodes, Use use) {
         return log.read(
@@ -110,14 +116,17 @@ public final class SessionGate {
                 : SessionPermissions.refusal(session.rights(), use);
     }
 
-    /** Records a refusal if a missing right is its cause. */
+    /** Records a denial in the audit log if it was caused by a missing permission. */
     void onRefused(Session session, InodeId id, Use use, Errno errno) {
         if (errno == Errno.EACCES || errno == Errno.EROFS) {
             audit.onRefused(session, use.name().toLowerCase(Locale.ROOT), id, errno);
         }
     }
 
-    /** Marks the commands of a batch that are refused whatever comes before them. */
+    /**
+     * Marks the commands of a batch that must be refused regardless of the commands that precede
+     * them.
+     */
     void screen(Session session, List<IssuedCommand> commands) {
         if (session.rights().isLimited()) {
             var _ =
@@ -149,8 +158,8 @@ public final class SessionGate {
     }
 
     /**
-     * Checks the budgets for the batch of a limited session, just before it is applied. Throws
-     * BUSY.
+     * Checks the budgets for the batch of an unprivileged session, just before it is applied.
+     * Throws BUSY if one is exceeded.
      */
     void admit(String holder, SubmitRequest request, List<IssuedCommand> commands) {
         var _ =
@@ -159,7 +168,8 @@ public final class SessionGate {
                             if (tables.session(new SessionId(request.getSession()))
                                     instanceof SessionRow row) {
                                 rows.admit(tables, row, holder, request, commands);
-                                // Many batches may have waited since their first check.
+                                // Check the quotas again, because many batches may have been
+                                // waiting since their first check.
                                 QuotaBound.screen(tables, row.volume(), commands);
                                 QuotaBound.screenGrowth(tables, row.volume(), commands);
                                 if (request.getCommandsList().stream()
@@ -180,15 +190,16 @@ public final class SessionGate {
         return session.rights().isLimited() ? allowedLeases(session, request) : ownInodes(session);
     }
 
-    /** Whether the server checks the rights of this session. */
+    /** Whether the session is unprivileged, so that the server checks its permissions. */
     boolean isLimited(SessionId id) {
         return log.read(
                 tables -> tables.session(id) instanceof SessionRow row && row.rights().isLimited());
     }
 
     /**
-     * A session must get no lease in another volume. In a cluster with one volume all numbers that
-     * were drawn belong to this volume, so no inode is read while all mounts wait.
+     * Accepts only inodes of the session's volume, because a session must never get a lease in
+     * another volume. In a cluster with a single volume every allocated inode number belongs to
+     * that volume, which avoids reading inodes while all mounts are waiting.
      */
     private Predicate<ReclaimedLease> ownInodes(Session session) {
         if (log.read(tables -> tables.volumes().size()) > 1) {
@@ -199,8 +210,8 @@ public final class SessionGate {
     }
 
     /**
-     * The server cannot know what a session held before. So the session gets what it could get
-     * anew.
+     * Accepts the leases that the session could acquire anew, because the server cannot know what
+     * it held before the restart.
      */
     private Predicate<ReclaimedLease> allowedLeases(Session session, ReclaimLeasesRequest request) {
         Map<Boolean, List<InodeId>> asked =

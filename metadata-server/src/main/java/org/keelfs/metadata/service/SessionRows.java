@@ -16,21 +16,22 @@ import org.keelfs.schema.Tables;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 
 /**
- * Bounds the answers and the pins that the limited sessions of one certificate keep in the tables.
- * No quota counts them. Commands other than PIN pin only an inode that a quota counts. Confined to
- * the service's executor.
+ * Limits the recorded replies and the pins that the unprivileged sessions of one certificate keep
+ * in the tables. No quota covers these rows, so a client could otherwise add them without bound.
+ * Only PIN commands are limited, because other commands pin only inodes that a quota counts.
+ * Confined to the service's executor.
  */
 final class SessionRows {
     /**
-     * About 200 bytes each. An honest mount has so many only while one of its commands waits for a
-     * recall.
+     * Limit on unacknowledged replies, of about 200 bytes each. An honest mount accumulates this
+     * many only while one of its commands waits for a recall.
      */
     private static final long ANSWERS_MAX = 1 << 20;
 
-    /** Files that programs have open. */
+    /** Limit on pins, which stand for files that applications have open. */
     private static final int PINS_MAX = 1 << 18;
 
-    /** Pins are counted when their number may have changed by this part. */
+    /** Pins are recounted when their number may have changed by this fraction (as a divisor). */
     private static final int RECOUNT_SHARE = 8;
 
     private static final class Counts {
@@ -47,9 +48,10 @@ final class SessionRows {
     }
 
     /**
-     * Admits a batch that is about to be applied. Pins above the bound are marked with ENOSPC.
+     * Admits a batch that is about to be applied. PIN commands over the limit are marked to fail
+     * with ENOSPC.
      *
-     * @throws RpcException BUSY if the batch would add answers above the bound
+     * @throws RpcException BUSY if the batch would exceed the limit on recorded replies
      */
     void admit(
             Tables tables,

@@ -56,19 +56,24 @@ import org.keelfs.wire.proto.MetadataProto.ReturnLeasesRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Answers the calls that open, renew and close sessions. Confined to the service's executor. */
+/**
+ * Serves the requests that open, renew and close sessions and that return leases. A session is the
+ * server's record of one mount, and lasts while the mount keeps renewing it. When a mount restarts,
+ * its previous session is evicted first, unless that session's process turns out to be alive.
+ * Confined to the service's executor.
+ */
 public final class SessionService {
     private static final Logger LOG = LoggerFactory.getLogger(SessionService.class);
 
     /**
-     * Time for a mount to answer that it is alive. When its process has ended, the closed
-     * connection says so at once.
+     * How long a mount has to confirm that it is alive. If its process has exited, the closed
+     * connection reveals that at once.
      */
     private static final long ALIVE_TIMEOUT_MS = 3_000;
 
     /**
-     * A client may open and close sessions all the time. The log gets one line each 5 s for a
-     * certificate.
+     * Limits logging to one line every 5 s per certificate, because a client may open and close
+     * sessions constantly.
      */
     private final ThrottledLog limited =
             new ThrottledLog(System::nanoTime, TimeUnit.SECONDS.toNanos(5), LOG::info);
@@ -86,7 +91,7 @@ public final class SessionService {
     private final long incarnation;
 
     /**
-     * The terms that a mount learns with its session. Times are in milliseconds.
+     * The parameters that a mount receives when it opens a session. Times are in milliseconds.
      *
      * @param incarnation differs for each start of the server
      */
@@ -164,15 +169,15 @@ public final class SessionService {
     }
 
     /**
-     * Asks whether another process still uses this session. The caller has the lock of the mount,
-     * so a process that still answers means that the caller's state directory is a copy.
+     * Checks whether another process still uses this session. The caller holds the mount's lock, so
+     * if another process responds, the caller's state directory must be a copy.
      */
     private CompletableFuture<Void> askIfAlive(Session old, RpcPeer caller, Set<Session> alive) {
         RpcPeer peer = old.peer();
         if (peer == null || sessions.isAttached(old, caller) || !leases.isOpen(old.id())) {
             return CompletableFuture.completedFuture(null);
         }
-        // The request recalls nothing. Any answer shows a live process.
+        // The request recalls nothing. Any reply proves that the process is alive.
         var question = RecallRequest.newBuilder().setSession(old.id().value()).build();
         return peer.call(Rpcs.RECALL, question, List.of(), ALIVE_TIMEOUT_MS)
                 .handleAsync(
@@ -203,7 +208,7 @@ public final class SessionService {
         List<CompletableFuture<Void>> gone = new ArrayList<>();
         for (Session old : before) {
             if (sessions.find(old.id()) == null) {
-                continue; // The session ended meanwhile.
+                continue; // The session has ended during the check.
             }
             gone.add(ends.onReplaced(old.id(), leases.table().isActive(old.id())));
             leases.evictNow(old.id(), "its mount has started again");
@@ -260,8 +265,8 @@ public final class SessionService {
     }
 
     /**
-     * Evicts the oldest suspended session of this certificate, and lets the caller ask again. No
-     * client can end the session of another one in this way.
+     * Evicts the oldest suspended session of this certificate, and throws BUSY so that the caller
+     * retries. A client can never end another client's session this way.
      */
     private void makeRoom(ByteString subject) {
         for (Session old : List.copyOf(sessions.all())) {
@@ -282,7 +287,8 @@ public final class SessionService {
         sessions.release(session.subject());
         SessionRights present = rightsOf(rpc, opened.volume());
         if (present == null || !present.includes(session.rights())) {
-            // The change came after the session's row, and its search for lost rights may be over.
+            // The permissions changed after the session's row was written, and the scan for
+            // sessions that lost permissions may already have finished.
             leases.evictNow(id, "it has lost a right");
             rpc.fail(RpcStatus.BUSY, "the rights have just changed");
             return;
@@ -299,7 +305,7 @@ public final class SessionService {
                     more);
         }
         NewestKeys keys = newestKeys(rpc, session, 0);
-        // The mount takes these keys before it uses the session.
+        // The mount installs these keys before it uses the session.
         session.onKeys(keys.getGeneration(), clock.nanoTime());
         rpc.reply(
                 OpenSessionReply.newBuilder()
@@ -318,7 +324,9 @@ public final class SessionService {
                         .build());
     }
 
-    /** The slot of a session's holder, if it has a later generation than this one. */
+    /**
+     * Returns the key slot of the session's user, if its generation is later than {@code known}.
+     */
     private NewestKeys newestKeys(RpcRequest rpc, Session session, int known) {
         return session.rights().isPerson()
                 ? log.read(
@@ -328,14 +336,18 @@ public final class SessionService {
                 : NewestKeys.getDefaultInstance();
     }
 
-    /** A renewal over a second connection must not draw the recalls to it. */
+    /**
+     * Returns the session of a renewal. A renewal sent over a secondary connection must not
+     * redirect recalls to that connection.
+     */
     private Session renewed(RpcRequest rpc, RenewRequest request) {
         long id = request.getSession();
         return request.getAside() ? sessions.require(id, rpc.peer()) : requireOpen(rpc, id);
     }
 
     /**
-     * The active session of a call. Throws SESSION_GONE, REFUSED, or BUSY while it is suspended.
+     * Returns the active session of a request. Throws SESSION_GONE, REFUSED, or BUSY while the
+     * session is suspended.
      */
     public Session require(RpcRequest rpc, long id) {
         Session session = requireOpen(rpc, id);
@@ -345,7 +357,7 @@ public final class SessionService {
         return session;
     }
 
-    /** The same for a call that a suspended session may make. */
+    /** Like {@link #require}, but for a request that a suspended session may also make. */
     Session requireOpen(RpcRequest rpc, long id) {
         Session session = sessions.require(id, rpc.peer());
         if (!leases.isOpen(session.id())) {
@@ -365,7 +377,7 @@ public final class SessionService {
         }
     }
 
-    /** The session of a reclaim: one that is active, or resumes. */
+    /** Returns the session of a reclaim request, which must be active or resuming. */
     Session requireReclaiming(RpcRequest rpc, long id) {
         return leases.table().isResuming(new SessionId(id))
                 ? requireOpen(rpc, id)
@@ -377,7 +389,10 @@ public final class SessionService {
         return leases.table().incarnation(session, incarnation);
     }
 
-    /** A mount says so with each renewal, because its session may be older than the format. */
+    /**
+     * Records that the session can be suspended. A mount declares this with every renewal, because
+     * its session may predate the format that supports suspension.
+     */
     private void allowSuspension(SessionId id) {
         if (!leases.table().isResumable(id)) {
             var _ = log.submit(tables -> Suspensions.allow(tables, id));
@@ -393,7 +408,8 @@ public final class SessionService {
         if (sessions.attach(session, peer)) {
             leases.reconnected(session.id());
         }
-        // One action for a connection: one for each session would outlive the sessions.
+        // Register one close handler per connection. Handlers registered per session would outlive
+        // their sessions.
         if (sessions.watch(peer)) {
             peer.onClose(() -> executor.execute(() -> ends.onClosed(peer)));
         }
@@ -454,7 +470,7 @@ public final class SessionService {
         notePackRun(rpc, session, request.getReport());
         var _ =
                 ends.onMissedWrites(
-                        session, request.getReport()); // The session's end is synced behind it.
+                        session, request.getReport()); // Synced with the session's end below.
         SessionId id = new SessionId(request.getSession());
         CallAnswers.send(
                 rpc,

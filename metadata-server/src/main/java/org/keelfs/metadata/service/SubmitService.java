@@ -60,10 +60,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Applies batches of namespace commands. The service recalls the leases of other mounts on what the
- * batch changes, fences chunks that an evicted session could still reach, submits the batch as one
- * log record, and answers when the record is durable. Until then no other session gets a lease on
- * its inodes. Confined to the service's executor.
+ * Applies the batches of namespace commands that mounts submit. The service recalls other mounts'
+ * leases on the inodes that a batch changes, fences the chunks that an evicted session could still
+ * reach, writes the batch as one log record, and replies when the record is durable. Until then no
+ * other session gets a lease on those inodes, so that nobody caches a change that a crash could
+ * undo. Confined to the service's executor.
  */
 public final class SubmitService {
     private static final Logger LOG = LoggerFactory.getLogger(SubmitService.class);
@@ -104,7 +105,7 @@ public final class SubmitService {
         this.watches = new Watches(clock);
     }
 
-    /** The events of the applied commands. */
+    /** The watches that receive the events of applied commands. */
     public Watches watches() {
         return watches;
     }
@@ -120,7 +121,10 @@ public final class SubmitService {
         RpcRequest rpc;
         Set<LeaseNeed> needs = Set.of();
 
-        /** Of the lease driver, while the batch keeps its inodes from others; else 0. */
+        /**
+         * The lease driver's token while the batch blocks other sessions from its inodes, otherwise
+         * 0.
+         */
         long token;
 
         Batch(Key key, Session session, SubmitRequest request, RpcRequest rpc) {
@@ -135,8 +139,8 @@ public final class SubmitService {
         }
 
         /**
-         * The mount has lost the leases of these commands, and asks only for their recorded
-         * answers.
+         * Marks the commands whose leases the mount has lost. For those it only asks for the
+         * recorded replies.
          */
         void cancel() {
             for (int place : request.getCancelledList()) {
@@ -176,8 +180,8 @@ public final class SubmitService {
                 rpc.fail(RpcStatus.REFUSED, "another batch has this sequence number");
                 return;
             }
-            // If the mount has given up, it need not wait for recalls. Whichever of the two batches
-            // is applied first records the answers for both.
+            // A mount that has cancelled the whole batch need not wait for recalls. Whichever of
+            // the two batches is applied first records the replies for both.
             if (request.getCancelledCount() < request.getCommandsCount()) {
                 RpcRequest before = earlier.rpc;
                 earlier.rpc = rpc;
@@ -200,8 +204,9 @@ public final class SubmitService {
     }
 
     /**
-     * Runs a step of a batch. After an exception the batch must keep no inode from other sessions.
-     * The exception must not reach the call that happened to start the step either.
+     * Runs one step of a batch. If the step throws, the batch must release its inodes to other
+     * sessions, and the exception must not reach the unrelated request that happened to trigger the
+     * step.
      */
     private void guarded(Batch batch, Runnable step) {
         try {
@@ -216,7 +221,10 @@ public final class SubmitService {
         }
     }
 
-    /** One returned lease can free a thousand batches. */
+    /**
+     * Runs a step within the caller's time budget, or defers the batch. The budget is checked here
+     * because one returned lease can unblock a thousand batches.
+     */
     private void withinBudget(Batch batch, Runnable step) {
         String holder = batch.rpc.callerName();
         if (!batch.session.rights().isLimited()) {
@@ -229,8 +237,8 @@ public final class SubmitService {
     }
 
     /**
-     * Lets others have the inodes and the executor. The batch goes on like a repeated one: applied
-     * commands get their recorded answers.
+     * Yields the inodes and the executor to others, and reschedules the batch. It then continues
+     * like a retried batch: commands that were already applied get their recorded replies.
      */
     private void beginAgain(Batch batch) {
         batch.rpc = batch.rpc instanceof ContinuedCall ? batch.rpc : new ContinuedCall(batch.rpc);
@@ -238,17 +246,19 @@ public final class SubmitService {
         gate.budgets().run(batch.rpc.callerName(), () -> guarded(batch, () -> clear(batch)));
     }
 
-    /** The call of a batch that may be applied in part. */
+    /** The request of a batch that may already be partly applied. */
     private static final class ContinuedCall extends ForwardingRequest {
         ContinuedCall(RpcRequest rpc) {
             super(rpc);
         }
 
-        /** The first attempt has reserved the heap. */
+        /** Does nothing, because the first attempt has already reserved the heap. */
         @Override
         public void reserve(long heapBytes) {}
 
-        /** BUSY would tell the mount that nothing was applied. */
+        /**
+         * Reports BUSY as CANCELLED, because BUSY would tell the mount that nothing was applied.
+         */
         @Override
         public void fail(RpcStatus status, String message) {
             super.fail(status == RpcStatus.BUSY ? RpcStatus.CANCELLED : status, message);
@@ -269,7 +279,7 @@ public final class SubmitService {
         }
     }
 
-    /** Step 1: no other mount may cache what is about to change. */
+    /** Step 1: recalls leases, so that no other mount caches what is about to change. */
     private void clear(Batch batch) {
         long position = log.appliedPosition();
         batch.needs = log.read(tables -> needs(tables, batch));
@@ -336,12 +346,13 @@ public final class SubmitService {
     }
 
     /**
-     * @param position of the log when the needs were read
+     * @param position the log position at which the required leases were determined
      */
     private void onClear(Batch batch, long position) {
         if (position != log.appliedPosition()
                 && !batch.needs.containsAll(log.read(tables -> needs(tables, batch)))) {
-            // During the wait other commands changed the names: they refer to other inodes now.
+            // During the wait, other commands changed the directory entries, which now refer to
+            // other inodes.
             release(batch);
             clear(batch);
             return;
@@ -355,11 +366,12 @@ public final class SubmitService {
     }
 
     /**
-     * Step 2: find the chunks that a living file would lose although an evicted session could still
-     * write them (rule R11), and those of a shared device whose rights change.
+     * Step 2: finds the chunks that need fencing. These are the chunks that a live file would lose
+     * while an evicted session could still write them (rule R11), and the chunks of a shared device
+     * whose permissions change.
      *
-     * <p>Not those of a file that loses its last name: no program can open that file again. The
-     * garbage collector fences them before any node drops them.
+     * <p>The chunks of a file that loses its last link are not included, because no application can
+     * open that file again. The garbage collector fences them before any node drops them.
      */
     private List<ChunkChange> exposedChunks(Tables tables, Batch batch) {
         Set<InodeId> losing = new LinkedHashSet<>();
@@ -385,7 +397,10 @@ public final class SubmitService {
         return exposed;
     }
 
-    /** The writers of a shared device have no lease that the change would recall. */
+    /**
+     * Whether the command changes the permissions of a shared device. That requires fencing,
+     * because the writers of a shared device hold no lease that the change would recall.
+     */
     private static boolean changesRightsOfDevice(Tables tables, IssuedCommand issued) {
         InodeId inode =
                 switch (issued.command()) {
@@ -434,8 +449,8 @@ public final class SubmitService {
     }
 
     /**
-     * Step 3: write one log record, and wait until it is durable. A repeated batch and a refused
-     * command wait too: their answers rest on earlier records.
+     * Step 3: writes one log record and waits until it is durable. A retried batch and a refused
+     * command wait too, because their replies depend on earlier records.
      */
     private void apply(Batch batch) {
         if (isOutdated(batch)) {
@@ -463,7 +478,7 @@ public final class SubmitService {
         var applied = isLimited ? log.submit(command) : command.submitTo(log);
         observer.onEnd(!applied.isCompletedExceptionally());
         if (batch.needs.stream().noneMatch(need -> need.kind() == LeaseNeed.Kind.RECALL_OTHERS)) {
-            // Nothing depends on access times, so they keep no reader waiting.
+            // Nothing depends on access times, so updating them need not keep readers waiting.
             release(batch);
         }
         // The first commands of a batch that failed may be in the log.
@@ -477,8 +492,8 @@ public final class SubmitService {
     }
 
     /**
-     * Answers with the new leases first. Only then other sessions may cause recalls, so a mount
-     * gets every grant before its recall.
+     * Sends the reply with the new leases, and only then releases the inodes to other sessions, so
+     * that a mount receives every grant before its recall.
      */
     private void onDurable(
             Batch batch, Submitted<List<CommandResult>> done, @Nullable Throwable failure) {
@@ -499,7 +514,7 @@ public final class SubmitService {
         release(batch);
     }
 
-    /** Whether the session was suspended since the batch came, or is about to be. */
+    /** Whether the session has been suspended since the batch arrived, or is about to be. */
     private boolean isOutdated(Batch batch) {
         SessionId id = batch.session.id();
         return leases.isOpen(id)
@@ -508,12 +523,17 @@ public final class SubmitService {
                                 != batch.request.getServerIncarnation());
     }
 
-    /** BUSY would tell the mount that nothing was applied. */
+    /**
+     * Fails the batch with CANCELLED, because BUSY would tell the mount that nothing was applied.
+     */
     private static void failOutdated(Batch batch) {
         batch.rpc.fail(RpcStatus.CANCELLED, "the session is suspended");
     }
 
-    /** The mount forgets the lease of an inode that it has removed, and never returns it. */
+    /**
+     * Drops the session's leases on removed inodes, because a mount forgets such a lease and never
+     * returns it.
+     */
     private void dropLeasesOfRemoved(Batch batch) {
         List<Command> commands = batch.request.getCommandsList();
         if (commands.stream().noneMatch(c -> c.hasUnlink() || c.hasRename() || c.hasPin())) {
@@ -564,22 +584,24 @@ public final class SubmitService {
     }
 
     /**
-     * A repeated sequence number gets the recorded answer, which may be that of another command.
+     * Whether this session could have created the inode in the result. A repeated sequence number
+     * gets the recorded reply, which may belong to a different command.
      */
     private static boolean mayHaveMade(SessionRights rights, CommandResult result) {
         return rights.role() != VolumeRole.READER && rights.hasUid(result.getInode().getUid());
     }
 
     /**
-     * The session that chose the inode's number has used the inode since. So it always gets the
-     * lease, above all limits. That holds during the grace period too: the mount does not reclaim a
-     * lease whose grant it has not seen.
+     * Adds a WRITE lease to the result of a create. A session that chose the inode number itself
+     * has been using the inode since, so it always gets the lease, regardless of limits. This also
+     * applies during the grace period, because a mount does not reclaim a lease whose grant it has
+     * not seen.
      */
     private CommandResult withLease(Batch batch, Command command, CommandResult result) {
         InodeId id = new InodeId(result.getInode().getInode());
         SessionId session = batch.session.id();
         boolean made = command.getCreate().getInode() != 0;
-        // A repeated command gets its recorded answer, and the file may have changed since.
+        // A retried command gets its recorded reply, and the file may have changed since.
         InodeRow row = made ? null : log.read(tables -> tables.inode(id));
         if (row != null && row.attributes().version() != result.getInode().getVersion()) {
             return result;

@@ -13,7 +13,7 @@ import org.keelfs.wire.proto.MetadataProto.LeaseGrant;
 import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
 import org.keelfs.wire.proto.MetadataProto.Xattr;
 
-/** Encodes values of the server as messages. */
+/** Converts between the metadata server's values and protocol messages. */
 public final class Wire {
     private Wire() {}
 
@@ -36,8 +36,8 @@ public final class Wire {
     /**
      * Encodes a grant. Only WRITE has a trim bound.
      *
-     * @param writable false: the session lost the right to write while it waited for WRITE. Its
-     *     mount then learns only READ
+     * @param writable false if the session lost write permission while it waited for WRITE. Its
+     *     mount is then told only of a READ lease
      */
     public static LeaseGrant encode(LeaseState state, long trimBound, boolean writable) {
         LeaseMode mode =

@@ -1,4 +1,4 @@
-/** Answers the incoming calls of mounts, nodes and administrators. */
+/** Handles the incoming calls of mounts, nodes and administrators. */
 @NullMarked
 package org.keelfs.metadata.service;
 

@@ -15,36 +15,48 @@ import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.ThrottledHolder;
 
 /**
- * Bounds what the valid calls of one certificate take of the metadata server
- * (docs/design/rights.md, "Budgets"). Holders are the names in certificates. A new term begins with
- * full budgets. Confined to the service's executor.
+ * Limits the share of the metadata server that the valid requests of one certificate can consume,
+ * so that one client cannot starve the others (docs/design/permissions.md, "Budgets"). Token
+ * buckets meter executor time, inode number ranges and fresh epochs for each holder, which is the
+ * name in a certificate. A holder that is out of time has its tasks delayed, and one that exceeds
+ * another budget gets BUSY. A new leader term begins with full budgets. Confined to the service's
+ * executor.
  */
 public final class CallBudgets {
-    /** So one holder needs two years for all inode numbers. */
+    /** At this rate, one holder would need two years to use up all inode numbers. */
     private static final long INODE_RANGE_NS = 250_000_000;
 
     private static final int INODE_RANGES_BURST = 1_024;
 
-    /** The status names a holder for this long. */
+    /** How long the status lists a throttled holder. */
     private static final long NAMED_NS = 60_000_000_000L;
 
     private final Clock clock;
     private final TokenBuckets time = TokenBuckets.ofHalfAThread();
     private final TokenBuckets inodeRanges = new TokenBuckets(INODE_RANGE_NS, INODE_RANGES_BURST);
 
-    /** Renewals that may pass the delayed calls: those of a hundred mounts. */
+    /** Budget of renewals that may overtake delayed requests, sized for a hundred mounts. */
     private final TokenBuckets renewals = new TokenBuckets(20_000_000, 100);
 
-    /** By holder and chunk. Other readers get two seconds in each epoch. */
+    /**
+     * Budget of fresh epochs per holder and chunk. It leaves other readers two seconds in each
+     * epoch.
+     */
     private final TokenBuckets epochs = new TokenBuckets(2_000_000_000, 8);
 
-    /** Tasks of holders without time, in order. The transport bounds the heap of their calls. */
+    /**
+     * Queued tasks of the holders that are out of time, in order. The transport limits the heap
+     * that their requests use.
+     */
     private final Map<String, Queue<Runnable>> delayed = new LinkedHashMap<>();
 
     private final Map<ThrottledHolder, Long> throttledNs =
             BoundedMap.lru(MessageLimits.THROTTLED_MAX);
 
-    /** The sum of all charges. A task may run one of another holder, and must not pay for it. */
+    /**
+     * The sum of all charges. It is used to subtract nested charges, because a task may run another
+     * holder's task and must not pay for it.
+     */
     private long chargedNs;
 
     public CallBudgets(Clock clock) {
@@ -52,8 +64,8 @@ public final class CallBudgets {
     }
 
     /**
-     * Runs a task at the holder's cost: now, or when the holder has time again. The task must not
-     * throw.
+     * Runs a task and charges its time to the holder. If the holder is out of time, the task is
+     * delayed until the budget has refilled. The task must not throw.
      */
     public void run(String holder, Runnable task) {
         if (!delayed.containsKey(holder) && hasTime(holder)) {
@@ -64,8 +76,8 @@ public final class CallBudgets {
     }
 
     /**
-     * The same for a renewal. A mount must not lose its leases because another one of its host is
-     * busy.
+     * Runs a session renewal ahead of the holder's delayed tasks, within a budget of its own. A
+     * mount must not lose its leases because another mount on its host is busy.
      */
     public void runRenewal(String holder, Runnable task) {
         if (renewals.hasTokens(holder, clock.nanoTime())) {
@@ -94,7 +106,7 @@ public final class CallBudgets {
         }
     }
 
-    /** Runs the delayed tasks for which there is time now. */
+    /** Runs the delayed tasks of the holders whose budget has refilled. */
     public void tick() {
         long nowNs = clock.nanoTime();
         for (String holder : List.copyOf(delayed.keySet())) {
@@ -109,21 +121,21 @@ public final class CallBudgets {
         }
     }
 
-    /** Throws BUSY if the holder has drawn ranges of inode numbers too fast. */
+    /** Throws BUSY if the holder has allocated ranges of inode numbers too fast. */
     public void requireInodeRanges(String holder) {
         if (!inodeRanges.hasTokens(holder, clock.nanoTime())) {
             throw busy(holder, "inode numbers");
         }
     }
 
-    /** A session of the holder has drawn ranges of inode numbers. */
+    /** Charges the holder for ranges of inode numbers that one of its sessions has allocated. */
     public void onInodeRanges(String holder, int count) {
         inodeRanges.take(holder, count, clock.nanoTime());
     }
 
     /**
-     * A reader asks for a fresh epoch, which ends the reads of all others. Throws BUSY if it does
-     * so too often.
+     * Charges a reader for a fresh epoch, which interrupts all other readers of the chunk. Throws
+     * BUSY if it asks too often.
      */
     public void takeEpoch(String holder, long inode, long chunkIndex) {
         String key = holder + " " + inode + " " + chunkIndex;
@@ -133,27 +145,30 @@ public final class CallBudgets {
         epochs.take(key, 1, clock.nanoTime());
     }
 
-    /** A node says that it has throttled a holder. It may lie, so it gets one line. */
+    /**
+     * Notes a node's report that it has throttled a holder. The node may lie, so only one entry per
+     * node is kept.
+     */
     public void onThrottledByNode(String holder, String node) {
         String resource = "time of " + node + ", as that node reports";
         throttledNs.keySet().removeIf(each -> each.getResource().equals(resource));
         onThrottled(holder, resource);
     }
 
-    /** {@link #onThrottled}, with the answer for the call. */
+    /** Calls {@link #onThrottled}, and returns the BUSY exception for the request. */
     public RpcException busy(String holder, String resource) {
         onThrottled(holder, resource);
         return new RpcException(RpcStatus.BUSY, holder + " is above its budget for " + resource);
     }
 
-    /** A holder waits or fails for lack of a resource. */
+    /** Notes that a holder was delayed or refused for exceeding its budget for a resource. */
     public void onThrottled(String holder, String resource) {
         throttledNs.put(
                 ThrottledHolder.newBuilder().setHolder(holder).setResource(resource).build(),
                 clock.nanoTime());
     }
 
-    /** The holders of the last minute's {@link #onThrottled}. */
+    /** Returns the holders passed to {@link #onThrottled} during the last minute. */
     public List<ThrottledHolder> throttled() {
         throttledNs.values().removeIf(atNs -> clock.nanoTime() - atNs >= NAMED_NS);
         return List.copyOf(throttledNs.keySet());

@@ -9,12 +9,16 @@ import org.keelfs.wire.proto.MetadataProto.MountStatus;
 import org.keelfs.wire.proto.MetadataProto.OperationsReport;
 import org.keelfs.wire.proto.MetadataProto.OperationsStatus;
 
-/** Rates and waits of a mount, from the reports in its renewals. Confined to the executor. */
+/**
+ * Derives the operation rates and latencies of one mount for the status. A mount reports cumulative
+ * counters with each session renewal, and this class turns the difference between two reports into
+ * rates. Confined to the executor.
+ */
 public final class MountActivity {
-    /** Rates are taken over at least this time. A busy mount renews once a second. */
+    /** Rates are averaged over at least this time. A busy mount renews once a second. */
     private static final long WINDOW_NS = 4_000_000_000L;
 
-    /** Kinds of operations: reads, writes, syncs and names. */
+    /** Number of operation kinds: reads, writes, syncs and namespace operations. */
     private static final int KINDS = 4;
 
     private MountReport last = MountReport.getDefaultInstance();
@@ -23,12 +27,12 @@ public final class MountActivity {
     private long windowStartNs;
     private List<OperationsStatus> rates = List.of();
 
-    /** The times of the operations behind the rates. */
+    /** The latencies of the operations that the rates cover. */
     private List<Latencies> times = List.of();
 
-    /** Takes a report. */
+    /** Processes a report from the mount. */
     public void onReport(MountReport report, long nowNs, long wallMs) {
-        // Rates need no texts.
+        // Keep only the counters, which are all that the rates need.
         var counts = MountReport.newBuilder().addAllOperations(report.getOperationsList()).build();
         last = report.toBuilder().clearMissed().clearAccesses().build();
         clock.onMessage(report.getTimeMs(), wallMs);
@@ -76,12 +80,12 @@ public final class MountActivity {
                 report.getLatencies().getCountsList(), report.getLatencies().getSumNs());
     }
 
-    /** Host and directory of the mount, or an empty text before its first report. */
+    /** Host and directory of the mount, or an empty string before its first report. */
     public String location() {
         return last.getHost().isEmpty() ? "" : last.getHost() + ":" + last.getDirectory();
     }
 
-    /** Numbers of the nodes that answer no call of the mount. */
+    /** Numbers of the nodes that the mount cannot reach. */
     public List<Integer> unreachableNodes() {
         return last.getUnreachableNodesList();
     }

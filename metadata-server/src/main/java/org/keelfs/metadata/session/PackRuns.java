@@ -9,11 +9,13 @@ import org.keelfs.wire.proto.MetadataProto.MountReport;
 import org.keelfs.wire.proto.MetadataProto.PackRunStatus;
 
 /**
- * The last run of the packer for each volume and certificate, from the reports of this term. So a
- * holder with many runs hides none of another one. Confined to the service's executor.
+ * Remembers the latest run of the packer, which converts chunks to erasure-coded chunks (packs), as
+ * reported during this leader term. One run is kept per volume and certificate, so that a
+ * certificate holder with many runs cannot displace the runs of another. Confined to the service's
+ * executor.
  */
 public final class PackRuns {
-    /** The limit of VolumeDetails. A run takes about 300 bytes. */
+    /** The limit of the VolumeDetails message. A run takes about 300 bytes. */
     private static final int RUNS_MAX = 1_024;
 
     private record RunOwner(int volume, String holder) {}
@@ -28,9 +30,9 @@ public final class PackRuns {
     }
 
     /**
-     * Takes the report of any session.
+     * Records the packer run in a session's report, if it has one.
      *
-     * @param holder the name in its certificate
+     * @param holder the name in the session's certificate
      * @param wallMs milliseconds since 1970
      */
     public void onReport(

@@ -23,9 +23,14 @@ import org.keelfs.schema.SessionRow;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
 
-/** The open sessions and their connections. Confined to the service's executor. */
+/**
+ * The in-memory registry of open sessions and their network connections. It maps a request to its
+ * session, verifies that the caller's certificate owns that session, and limits the number of
+ * sessions per certificate. A session outlives its connections, so it may have none or several.
+ * Confined to the service's executor.
+ */
 public final class Sessions {
-    /** Connections of a session that are remembered. A mount has one or two. */
+    /** How many connections are remembered per session. A mount has one or two. */
     private static final int PEERS_MAX = 8;
 
     private final Map<SessionId, Session> open = new LinkedHashMap<>();
@@ -42,19 +47,20 @@ public final class Sessions {
     private final CallBudgets budgets;
 
     /**
-     * @param sessionsMax of all certificates together; one of them gets half
+     * @param sessionsMax the limit for all certificates together; a single certificate may use half
+     *     of it
      */
     public Sessions(long sessionsMax, Clock clock) {
         this.budgets = new CallBudgets(clock);
         this.slots = new FairBudget(sessionsMax);
     }
 
-    /** Keeps a slot while a session is recorded. Returns false when there is none. */
+    /** Reserves a slot while a new session is being recorded. Returns false if no slot is free. */
     public boolean reserve(ByteString subject) {
         return slots.take(subject, 1);
     }
 
-    /** Ends a {@link #reserve}. */
+    /** Releases a slot taken by {@link #reserve}. */
     public void release(ByteString subject) {
         slots.giveBack(subject, 1);
     }
@@ -71,7 +77,9 @@ public final class Sessions {
         private int keyGeneration;
         private boolean releasesProvisionalPins;
 
-        /** Null until the session is heard in this term. */
+        /**
+         * When the mount was last heard from, or null if that has not happened in this leader term.
+         */
         private @Nullable Long heardNs;
 
         private Session(SessionRow row) {
@@ -101,15 +109,18 @@ public final class Sessions {
         }
 
         /**
-         * The mount is heard, and writes under this generation of a private volume's keys or a
-         * later one.
+         * Notes a message from the mount, which writes with this generation of a private volume's
+         * keys or a later one.
          */
         public void onKeys(int generation, long nowNs) {
             keyGeneration = Math.max(keyGeneration, generation);
             heardNs = nowNs;
         }
 
-        /** A renewal has said that the mount releases provisional pins when it resumes. */
+        /**
+         * Notes that the mount has declared, in a renewal, that it releases provisional pins when
+         * it resumes.
+         */
         public void allowProvisionalPins() {
             releasesProvisionalPins = true;
         }
@@ -122,7 +133,7 @@ public final class Sessions {
             return keyGeneration;
         }
 
-        /** When {@link #onKeys} was called last, or else the given time. */
+        /** Returns when {@link #onKeys} was last called, or the given time if it never was. */
         public long heardNs(long otherwise) {
             return heardNs == null ? otherwise : heardNs;
         }
@@ -163,8 +174,8 @@ public final class Sessions {
     }
 
     /**
-     * Whether the caller has no {@link #budgets}: an administrator, a metadata server, or the
-     * holder of a session with the role root.
+     * Whether the caller is exempt from {@link #budgets}: an administrator, a metadata server, or
+     * the holder of a session with the role root.
      */
     public boolean isTrusted(RpcRequest rpc) {
         return rpc.role() == Role.ADMIN
@@ -172,14 +183,14 @@ public final class Sessions {
                 || rootSessions.containsKey(rpc.peer().subject());
     }
 
-    /** The budgets of all other callers. */
+    /** The budgets of all callers that are not trusted. */
     public CallBudgets budgets() {
         return budgets;
     }
 
     /**
-     * The key under which a session takes shared memory. The limited sessions of one certificate
-     * have one key.
+     * Returns the key to which a session's use of shared memory is charged. All unprivileged
+     * sessions of one certificate share one key.
      */
     public Object holderOf(SessionId id) {
         return find(id) instanceof Session session && session.rights.isLimited()
@@ -187,7 +198,7 @@ public final class Sessions {
                 : id;
     }
 
-    /** The runs of packers, also of those whose session has ended. */
+    /** The packer runs, including those whose session has ended. */
     public PackRuns packRuns() {
         return packRuns;
     }
@@ -242,13 +253,14 @@ public final class Sessions {
     }
 
     /**
-     * Returns true once for each connection. The caller then reports its end by {@link #detach}.
+     * Returns true the first time it sees a connection. The caller must then call {@link #detach}
+     * when the connection closes.
      */
     public boolean watch(RpcPeer peer) {
         return watched.add(peer);
     }
 
-    /** This connection has ended. Returns the sessions that have no other one. */
+    /** Removes a closed connection, and returns the sessions that are left without any. */
     public List<SessionId> detach(RpcPeer peer) {
         watched.remove(peer);
         List<SessionId> silent = new ArrayList<>();
@@ -265,7 +277,8 @@ public final class Sessions {
     }
 
     /**
-     * The sessions of the holders of a name, also those whose host is switched off.
+     * Returns the sessions of all certificates with this name, including those whose host is
+     * switched off.
      *
      * @param subjects the {@link RpcPeer#subject}s that the name is known to have
      */
@@ -288,7 +301,10 @@ public final class Sessions {
                 .toList();
     }
 
-    /** The sessions of this mount. Another certificate cannot end them by copying the identity. */
+    /**
+     * Returns the sessions of this mount. The subject must match too, so that another certificate
+     * cannot end them by copying the mount identity.
+     */
     public List<Session> ofMount(ByteString subject, byte[] mountId) {
         return open.values().stream()
                 .filter(s -> s.subject.equals(subject) && Arrays.equals(s.mountId, mountId))

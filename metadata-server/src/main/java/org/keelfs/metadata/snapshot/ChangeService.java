@@ -14,13 +14,13 @@ import org.keelfs.wire.proto.ChangeProto.WatchReply;
 import org.keelfs.wire.proto.ChangeProto.WatchRequest;
 
 /**
- * Answers the calls that ask what has changed. An answer shows only what is durable. Confined to
- * the service's executor.
+ * Serves the requests that ask what has changed in a volume: diffs between snapshots, and watches
+ * for live events. A reply reveals only durable changes. Confined to the service's executor.
  *
- * @param readers run the scans of layers
+ * @param readers runs the scans of snapshot layers
  */
 public record ChangeService(MetadataLog log, Watches watches, Executor readers) {
-    /** Adds the calls that this service answers. */
+    /** Registers the requests that this service handles. */
     public void addTo(RpcRoutes routes) {
         CallAnswers.route(routes, Rpcs.WATCH, this::watch);
         CallAnswers.route(routes, Rpcs.DIFF, this::diff);
@@ -30,7 +30,10 @@ public record ChangeService(MetadataLog log, Watches watches, Executor readers) 
         return log.read(tables -> SnapshotService.managed(tables, rpc.peer().identity(), volume));
     }
 
-    /** The first sync lets the page see all earlier changes. */
+    /**
+     * Returns one page of a diff. The log is synced first, so that the page includes all earlier
+     * changes.
+     */
     private CompletableFuture<DiffReply> diff(RpcRequest rpc, DiffRequest request) {
         VolumeRow volume = managed(rpc, request.getVolume());
         return log.syncRead()

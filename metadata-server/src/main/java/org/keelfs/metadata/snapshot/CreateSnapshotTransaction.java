@@ -13,12 +13,13 @@ import org.keelfs.schema.SnapshotRow;
 import org.keelfs.schema.Tables;
 
 /**
- * Records a snapshot. No mount may begin a write in an epoch from before this record.
+ * Records a snapshot. Afterwards, no mount may begin a write in an epoch that predates this record.
  *
- * @param row its number was drawn before. An empty name stands for the time in UTC
+ * @param row the snapshot, whose number has already been allocated. An empty name is replaced by
+ *     the time in UTC
  */
 public record CreateSnapshotTransaction(SnapshotRow row) implements Transaction<SnapshotRow> {
-    /** Shells, tar, scp and rsync take such a name as it is. */
+    /** The allowed names, which shells, tar, scp and rsync accept without quoting. */
     private static final String NAMES = "[A-Za-z0-9][A-Za-z0-9._+-]{0,63}";
 
     private static final DateTimeFormatter TIME =

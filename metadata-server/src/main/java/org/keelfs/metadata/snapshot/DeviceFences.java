@@ -20,21 +20,24 @@ import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeRow;
 
 /**
- * Ends the SHARED epochs that suspended sessions may still write in (R8). These need no lease, and
- * the sessions answer no YIELD. The hosts of a private volume need no fence: they write only within
- * their term. Confined to the service's executor.
+ * Fences the shared block devices of a volume before a snapshot, by ending the SHARED epochs in
+ * which suspended sessions may still write (R8). Writes in such an epoch need no lease, and a
+ * suspended session does not respond to YIELD, so nothing else would stop them. The hosts of a
+ * private volume need no fencing, because they write only within their lease term. Confined to the
+ * service's executor.
  */
 record DeviceFences(ServiceContext context, Epochs epochs, Fencer fencer) {
-    /** Chunks of one record. */
+    /** Number of chunks fenced per log record. */
     private static final int PAGE = 256;
 
-    /** Other calls wait while the directory is read. */
+    /** Limit on the devices listed, because other requests wait while the directory is read. */
     private static final int DEVICES_MAX = 10_000;
 
     /**
-     * Completes on the executor. Fails with EIO if a chunk has no majority.
+     * Fences all shared devices of the volume. Completes on the executor, and fails with EIO if a
+     * chunk has no majority.
      *
-     * @param suspendedAt the newest suspension in the volume, or 0
+     * @param suspendedAt the epoch of the newest suspension in the volume, or 0 if there is none
      */
     CompletableFuture<Void> fence(int volume, long suspendedAt) {
         CompletableFuture<Void> done = CompletableFuture.completedFuture(null);

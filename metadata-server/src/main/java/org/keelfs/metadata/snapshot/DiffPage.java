@@ -22,21 +22,25 @@ import org.keelfs.wire.proto.ChangeProto.DiffReply;
 import org.keelfs.wire.proto.ChangeProto.DiffRequest;
 import org.keelfs.wire.proto.ChangeProto.StoredPath;
 
-/** One page of the differences between two snapshots, from one state of the tables. */
+/**
+ * Computes one page of the differences between two snapshots, from one consistent state of the
+ * tables. Only inodes that have saved rows in the layers between the snapshots are compared, so the
+ * cost depends on the amount of change rather than on the size of the volume.
+ */
 public final class DiffPage {
-    /** Inodes that one page compares. */
+    /** The most inodes that one page compares. */
     private static final int INODES_MAX = 1024;
 
-    /** A page ends when its paths and the compared xattrs have this size. */
+    /** A page ends when its paths and the compared xattrs reach this size. */
     private static final int PAGE_BYTES = 512 << 10;
 
-    /** All paths of one inode. The page must still fit into a frame. */
+    /** Limit on all paths of one inode together, so that the page still fits into a frame. */
     private static final int PATHS_BYTES_MAX = 3 << 20;
 
     /** As in changes.proto. ext4 allows 65,000 links. */
     private static final int LINKS_MAX = 65_536;
 
-    /** The tag and the length of a path in a message, at most. */
+    /** Upper bound on the tag and length bytes of a path in a message. */
     private static final int PATH_HEADER_BYTES = 4;
 
     private final Tables tables;
@@ -114,7 +118,7 @@ public final class DiffPage {
         return ++inodes < INODES_MAX && bytes < PAGE_BYTES;
     }
 
-    /** A file without a name counts as absent. */
+    /** Returns the inode's row, or null if it is absent. A file without links counts as absent. */
     private @Nullable InodeRow named(InodeId inode) {
         return tables.inode(inode) instanceof InodeRow row && row.attributes().linkCount() > 0
                 ? row

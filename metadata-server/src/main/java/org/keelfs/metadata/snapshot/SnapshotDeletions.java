@@ -12,24 +12,32 @@ import org.keelfs.schema.SnapshotRow;
 import org.keelfs.schema.Tables;
 
 /**
- * Deletes snapshots, one step a tick. The tables have all of the state, so the next leader
- * continues. Confined to the service's executor.
+ * Deletes snapshots in the background. A snapshot disappears at once, but its saved rows are
+ * removed in small steps, one per tick, so that other requests are not held up. All progress is
+ * kept in the tables, so the next leader continues where this one stopped. Confined to the
+ * service's executor.
  */
 public final class SnapshotDeletions {
 
-    /** Rows of one step: about ten milliseconds of work, and a thousand deleted files a second. */
+    /**
+     * Rows processed per step. That is about ten milliseconds of work, and amounts to a thousand
+     * deleted files a second.
+     */
     private static final int ROWS_MAX = 512;
 
     private final ServiceContext context;
     private final MetadataLog log;
     private final SnapshotMaker maker;
 
-    /** The volumes take turns. */
+    /** The volumes with pending deletions, served round-robin. */
     private final Deque<Integer> volumes = new ArrayDeque<>();
 
     private final SteppedJob job;
 
-    /** Answers the snapshot, or nothing if it is gone. */
+    /**
+     * Hides the snapshot or begins its deletion. The result is the snapshot, or empty if it is
+     * already gone.
+     */
     private record DeleteSnapshotTransaction(int volume, int number, long nowMs)
             implements Transaction<Optional<SnapshotRow>> {
         @Override
@@ -44,7 +52,8 @@ public final class SnapshotDeletions {
     }
 
     /**
-     * The oldest layer goes first: fewer rows have to move then. Answers whether there was work.
+     * Performs one deletion step, on the oldest layer first because fewer rows have to move then.
+     * The result is whether there was any work.
      */
     private record DeletionStepTransaction(int volume) implements Transaction<Boolean> {
         @Override
@@ -74,11 +83,12 @@ public final class SnapshotDeletions {
     }
 
     /**
-     * Takes a snapshot away. Completes when that is durable; its space comes back later. Empty: the
-     * snapshot is gone already.
+     * Removes a snapshot. The future completes when the removal is durable, and the space is
+     * reclaimed later. Its result is empty if the snapshot was already gone.
      */
     public CompletableFuture<Optional<SnapshotRow>> delete(int volume, int number) {
-        // No writer may use a chunk in its old epoch while a power cut can bring the snapshot back.
+        // Hold back layouts, because no writer may use a chunk in its old epoch while a power cut
+        // could still bring the snapshot back.
         var deleted =
                 maker.submitHeld(
                         volume,

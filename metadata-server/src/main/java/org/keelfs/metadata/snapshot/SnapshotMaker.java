@@ -46,15 +46,19 @@ import org.keelfs.wire.proto.SnapshotProto.SyncMountRequest;
 import org.keelfs.wire.proto.SnapshotProto.YieldRequest;
 
 /**
- * Makes snapshots in three steps: mounts sync, writers yield while layouts are held back, and one
- * record makes the snapshot. No lease is recalled, and no mount is evicted. A silent mount is
- * suspended. Confined to the service's executor.
+ * Creates a consistent snapshot of a volume while mounts keep writing to it. There are three steps:
+ * the mounts sync, the writers yield their epochs while the server holds back new layouts, and a
+ * single log record creates the snapshot. No lease is recalled and no mount is evicted, but an
+ * unresponsive mount is suspended. Confined to the service's executor.
  */
 public final class SnapshotMaker {
-    /** A mount answers a sync earlier, also if it has not stored everything. */
+    /**
+     * Timeout of a sync request. A mount replies sooner than this, even if it has not stored
+     * everything.
+     */
     private static final long SYNC_TIMEOUT_MS = 10_000;
 
-    /** All writes of the volume may wait this long for a mount that falls silent. */
+    /** How long all writes to the volume may be stalled by a mount that stops responding. */
     private static final long YIELD_TIMEOUT_MS = 2_000;
 
     private final ServiceContext context;
@@ -63,13 +67,13 @@ public final class SnapshotMaker {
     private final LeaseTable leases;
     private final Layouts layouts;
 
-    /** The ends of the snapshots that are being made, by volume. */
+    /** The futures of the snapshots in progress, by volume. */
     private final Map<Integer, CompletableFuture<?>> making = new HashMap<>();
 
     private boolean isMakingAll;
     private final DeviceFences devices;
 
-    /** When sessions were asked in vain that can be suspended. */
+    /** For each suspendable session that failed to reply, the time at which it was asked. */
     private final Map<Session, Long> unansweredNs = new HashMap<>();
 
     /**
@@ -80,8 +84,8 @@ public final class SnapshotMaker {
     public record MadeSnapshot(SnapshotRow row, List<String> unsynced) {}
 
     /**
-     * A mount or a failed leader may have shown the number of a snapshot that was never durable. So
-     * it is drawn first.
+     * Allocates the snapshot's number in a record of its own. Otherwise a number could be reused
+     * after a mount or a failed leader had revealed it for a snapshot that never became durable.
      */
     private record DrawNumberTransaction(int volume) implements Transaction<Integer> {
         @Override
@@ -91,7 +95,7 @@ public final class SnapshotMaker {
     }
 
     /**
-     * @param sessions with those of earlier terms
+     * @param sessions the open sessions, including those from earlier leader terms
      */
     public SnapshotMaker(
             ServiceContext context,
@@ -112,14 +116,15 @@ public final class SnapshotMaker {
     }
 
     /**
-     * Makes a snapshot. Completes on the executor when the snapshot is durable.
+     * Creates a snapshot. Completes on the executor when the snapshot is durable.
      *
-     * @param name empty: the time in UTC
-     * @param call not empty: a snapshot with the same value is the answer
+     * @param name the snapshot's name, or empty for the time in UTC
+     * @param call identifies a retried request: if it is not empty and a snapshot has the same
+     *     value, that snapshot is returned
      * @throws RpcException BUSY while mounts reclaim their leases, or another snapshot is being
-     *     made
-     * @throws FsException for a bad name. The future fails with EBUSY if a writing client is silent
-     *     and cannot be suspended, and with BUSY until it is suspended
+     *     created
+     * @throws FsException for a bad name. The future fails with EBUSY if a writing client is
+     *     unresponsive and cannot be suspended, and with BUSY until it is suspended
      */
     public CompletableFuture<MadeSnapshot> create(
             int volume, String name, byte[] call, boolean scheduled) {
@@ -184,11 +189,11 @@ public final class SnapshotMaker {
     }
 
     /**
-     * The steps of {@link #create} for all volumes at once. A writer that does not yield can change
-     * only its open chunks, until they are sealed.
+     * Runs the steps of {@link #create} for all volumes at once. A writer that does not yield can
+     * change only its open chunks, until they are sealed.
      *
      * @param waits whether such a writer fails this attempt, as in {@link #create}
-     * @param record gets the volumes whose writers have all yielded. It adds the snapshots, and
+     * @param record receives the volumes whose writers have all yielded. It adds the snapshots, and
      *     completes when they are durable
      */
     public <T> CompletableFuture<T> createAll(
@@ -271,7 +276,8 @@ public final class SnapshotMaker {
     }
 
     /**
-     * Whether a session was silent since this time, and will be suspended at the end of its term.
+     * Whether a session has been unresponsive since this time, and will be suspended when its lease
+     * term expires.
      */
     private boolean awaitsSuspension(Session session, long askedNs) {
         long nowNs = context.clock().nanoTime();
@@ -280,14 +286,19 @@ public final class SnapshotMaker {
                 && leases.silentNs(session.id(), nowNs) >= nowNs - askedNs;
     }
 
-    /** The caller asks again. No layout is held back meanwhile. */
+    /**
+     * Returns the BUSY error that makes the caller retry. No layouts are held back until it does.
+     */
     private static RpcException suspensionPending(Session silent) {
         return new RpcException(
                 RpcStatus.BUSY,
                 silent.description() + " is unreachable, and its leases have not run out yet");
     }
 
-    /** Only the outcome of the record ends the hold. */
+    /**
+     * Stops the writers and records the snapshot. Layouts stay held back until the outcome of the
+     * record is known.
+     */
     private CompletableFuture<SnapshotRow> record(int volume, LongFunction<SnapshotRow> rowAt) {
         List<SessionId> yielded = new ArrayList<>();
         return stopWriters(volume, yielded)
@@ -336,7 +347,10 @@ public final class SnapshotMaker {
                         (_, _) -> layouts.release(volume, List.of()), context.executor());
     }
 
-    /** Completes when all steps have ended. */
+    /**
+     * Runs a step for each session that may write to the volume, and completes when all steps have
+     * finished.
+     */
     private CompletableFuture<Void> forEachWriter(
             int volume, Function<Session, CompletableFuture<?>> step) {
         return CompletableFuture.allOf(
@@ -351,7 +365,10 @@ public final class SnapshotMaker {
                         .toArray(CompletableFuture<?>[]::new));
     }
 
-    /** A session that has ended meanwhile need not answer. */
+    /**
+     * Sends a request to a session's mount. A missing reply is an error, unless the session has
+     * ended in the meantime.
+     */
     private CompletableFuture<?> ask(
             Session session,
             Rpc<?, ?> method,

@@ -14,29 +14,33 @@ import org.keelfs.base.FsException;
 import org.keelfs.schema.SnapshotRow;
 
 /**
- * Decides when a snapshot is due, and which ones stay. Pure.
+ * The retention policy of scheduled snapshots: decides when a snapshot is due, and which ones are
+ * kept. It has no side effects.
  *
- * <p>Each rule divides the time since 1970 into periods. It keeps the first snapshot of each of the
- * last periods that have one. No rule knows an age. So an outage deletes nothing, and a jump of the
- * clock counts as one period.
+ * <p>Each rule divides the time since 1970 into periods, and keeps the first snapshot of each of
+ * the most recent periods that have one. Because no rule depends on the age of a snapshot, an
+ * outage deletes nothing, and a jump of the clock counts as a single period.
  */
 record SnapshotSchedule(List<KeepRule> rules) {
     private static final int RULES_MAX = 8;
 
-    /** The newest snapshot always stays, and its successor comes before any deletion. */
+    /**
+     * Extra snapshot slots that a schedule needs, because the newest snapshot is always kept, and
+     * its successor is created before any deletion.
+     */
     private static final int SPARE = 2;
 
     private static final Pattern RULE =
             Pattern.compile("([1-9][0-9]{0,3})([smhd]):([1-9][0-9]{0,5})");
 
-    /** Keeps one snapshot of each of this many periods. */
+    /** Keeps one snapshot from each of the last {@code count} periods that have one. */
     record KeepRule(long periodMs, int count) {
         long periodOf(long timeMs) {
             return Math.floorDiv(timeMs, periodMs);
         }
     }
 
-    /** Reads a text such as "15m:8,1h:24". Throws EINVAL. */
+    /** Parses a schedule such as "15m:8,1h:24". Throws EINVAL if it is invalid. */
     static SnapshotSchedule parse(String keep) {
         List<KeepRule> rules = new ArrayList<>();
         for (String each : keep.split(",", -1)) {
@@ -66,7 +70,9 @@ record SnapshotSchedule(List<KeepRule> rules) {
         return new SnapshotSchedule(List.copyOf(rules));
     }
 
-    /** Throws unless the schedule fits beside the snapshots that commands have made. */
+    /**
+     * Throws unless the volume has capacity for this schedule in addition to its manual snapshots.
+     */
     void requireRoom(List<SnapshotRow> snapshots) {
         long room =
                 Math.max(
@@ -85,8 +91,8 @@ record SnapshotSchedule(List<KeepRule> rules) {
     }
 
     /**
-     * A clock that goes back also begins another period, so a wrong time in the future stops
-     * nothing.
+     * Whether a snapshot is due. A clock that moves backward also starts a new period, so a
+     * snapshot with a wrong time in the future does not block the schedule.
      *
      * @param last the newest snapshot of the schedule, or null
      */

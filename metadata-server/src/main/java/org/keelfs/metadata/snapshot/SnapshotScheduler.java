@@ -29,25 +29,29 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Drives the {@link SnapshotSchedule} of each volume. Only a new snapshot makes it delete old ones.
- * The next leader continues from the tables. Confined to the service's executor.
+ * Creates and deletes snapshots according to the {@link SnapshotSchedule} of each volume. Old
+ * snapshots are deleted only after a new one has been created, so a failing schedule deletes
+ * nothing. The next leader continues from the tables. Confined to the service's executor.
  */
 public final class SnapshotScheduler {
     private static final Logger LOG = LoggerFactory.getLogger(SnapshotScheduler.class);
 
-    /** The name in the audit log. */
+    /** The actor's name in the audit log. */
     private static final String WHO = "(schedule)";
 
-    /** An attempt makes all mounts sync, and may hold their writes back for two seconds. */
+    /**
+     * Pause after a failure, because each attempt makes all mounts sync and may stall their writes
+     * for two seconds.
+     */
     private static final long RETRY_NS = TimeUnit.MINUTES.toNanos(1);
 
     /**
-     * Most volumes are due at the full hour. A silent mount takes one of these places for ten
-     * seconds.
+     * Limit on concurrent snapshots. Most volumes are due at the full hour, and an unresponsive
+     * mount occupies one slot for ten seconds.
      */
     private static final int RUNNING_MAX = 8;
 
-    /** A character has three bytes at most. */
+    /** Limit on a recorded failure message, in characters of at most three bytes each. */
     private static final int FAILURE_CHARS_MAX = 400;
 
     private final ServiceContext context;
@@ -60,7 +64,7 @@ public final class SnapshotScheduler {
     private final Set<Integer> running = new HashSet<>();
 
     /**
-     * Spares a tick all reads of the tables.
+     * The cached state of a volume's schedule, so that a tick need not read the tables.
      *
      * @param last the newest snapshot of the schedule, or null
      * @param notBeforeNs the end of the pause after a failure
@@ -69,9 +73,10 @@ public final class SnapshotScheduler {
             SnapshotSchedule schedule, @Nullable SnapshotRow last, long notBeforeNs) {}
 
     /**
-     * Answers the snapshots that the schedule does not keep.
+     * Sets or removes a schedule. The result is the number of snapshots that the new schedule does
+     * not keep.
      *
-     * @param keep null: no schedule
+     * @param keep the schedule, or null to remove it
      */
     private record SetScheduleTransaction(int volume, @Nullable String keep)
             implements Transaction<Integer> {
@@ -93,7 +98,7 @@ public final class SnapshotScheduler {
         }
     }
 
-    /** Records the outcome of an attempt. Answers whether the volume has a schedule. */
+    /** Records the outcome of an attempt. The result is whether the volume has a schedule. */
     private record ScheduleOutcomeTransaction(int volume, String failure)
             implements Transaction<Boolean> {
         @Override
@@ -141,10 +146,10 @@ public final class SnapshotScheduler {
     }
 
     /**
-     * Completes when the change is durable, with the number of snapshots that the schedule will
-     * delete.
+     * Sets a volume's schedule. Completes when the change is durable, with the number of snapshots
+     * that the schedule will delete.
      *
-     * @param keep null: no schedule. The snapshots stay
+     * @param keep the schedule, or null to remove it and keep its snapshots
      */
     CompletableFuture<Integer> set(int volume, @Nullable String keep) {
         return log.submitSynced(new SetScheduleTransaction(volume, keep))
@@ -157,7 +162,10 @@ public final class SnapshotScheduler {
                         context.executor());
     }
 
-    /** Called ten times a second. After a restore nothing is deleted, so the schedules wait. */
+    /**
+     * Starts the snapshots that are due. Called ten times a second. Schedules are paused while a
+     * restore is pending, because nothing may be deleted then.
+     */
     public void tick() {
         long nowMs = context.clock().wallNs() / 1_000_000;
         long nowNs = context.clock().nanoTime();
@@ -199,7 +207,10 @@ public final class SnapshotScheduler {
                                 context.executor());
     }
 
-    /** The schedule may have changed meanwhile. */
+    /**
+     * Deletes the expired snapshots. Reloads the schedule first, because it may have changed while
+     * the snapshot was being created.
+     */
     private void onMade(int volume, SnapshotMaker.MadeSnapshot made) {
         load(volume, 0);
         audit(

@@ -27,10 +27,11 @@ import org.keelfs.wire.proto.SnapshotProto.SnapshotRequest;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
 
 /**
- * Answers the calls that create, list, delete and schedule snapshots. Confined to the service's
- * executor.
+ * Serves the requests that create, list, delete and schedule snapshots. It checks the caller's
+ * permissions, and leaves the work to {@link SnapshotMaker}, {@link SnapshotDeletions} and {@link
+ * SnapshotScheduler}. Confined to the service's executor.
  *
- * @param readers run the scans of layers
+ * @param readers runs the scans of snapshot layers
  */
 public record SnapshotService(
         ServiceContext context,
@@ -39,19 +40,20 @@ public record SnapshotService(
         SnapshotScheduler scheduler,
         Executor readers) {
 
-    /** Mounts that a warning names. */
+    /** The most mounts that a warning lists. */
     private static final int NAMED_MAX = 3;
 
-    /** Adds the calls that this service answers. */
+    /** Registers the requests that this service handles. */
     public void addTo(RpcRoutes routes) {
         CallAnswers.route(routes, Rpcs.SNAPSHOT, this::change);
         CallAnswers.route(routes, Rpcs.LIST_SNAPSHOTS, this::list);
     }
 
     /**
-     * The volume of this name. ENOENT also if the caller has no right in it.
+     * Returns the volume with this name. Throws ENOENT if it does not exist, or if the caller has
+     * no permissions in it.
      *
-     * @param caller null: an administrator
+     * @param caller the caller's identity, or null for an administrator
      */
     static VolumeRow visible(Tables tables, @Nullable PeerIdentity caller, String name) {
         return tables.volumes().stream()
@@ -66,7 +68,10 @@ public record SnapshotService(
                         () -> new FsException(Errno.ENOENT, "there is no volume '" + name + "'"));
     }
 
-    /** The same, but EPERM unless the caller may manage its snapshots. */
+    /**
+     * Like {@link #visible}, but also throws EPERM unless the caller may manage the volume's
+     * snapshots.
+     */
     static VolumeRow managed(Tables tables, PeerIdentity caller, String name) {
         VolumeRow volume = visible(tables, caller, name);
         FsException.require(
@@ -140,7 +145,7 @@ public record SnapshotService(
                 .setScheduled(row.scheduled());
     }
 
-    /** The list shows only what is durable. */
+    /** Lists snapshots. The reply waits for a log sync, so that it reveals only durable state. */
     private CompletableFuture<ListSnapshotsReply> list(
             RpcRequest rpc, ListSnapshotsRequest request) {
         MetadataLog log = context.log();

@@ -14,7 +14,7 @@ import org.keelfs.wire.proto.SnapshotProto.SnapshotSummary;
 
 /** The snapshots and schedules of all volumes, for the status and the dashboard. Stateless. */
 public final class SnapshotSummaries {
-    /** The limit of the status. */
+    /** The most failing schedules that the status lists. */
     private static final int FAILURES_MAX = 20;
 
     private SnapshotSummaries() {}

@@ -16,8 +16,8 @@ import org.keelfs.schema.Tables;
 import org.keelfs.wire.proto.ChangeProto.StoredPath;
 
 /**
- * Finds the paths of one volume's inodes, live or old. Serves one call, and caches the paths of
- * directories.
+ * Reconstructs the paths of a volume's inodes, live or in a snapshot, by following their links up
+ * to the root. An instance serves one request, and caches the paths of directories.
  */
 final class StoredPaths {
     /** As in changes.proto. Twice as deep as a path of PATH_MAX bytes. */
@@ -32,17 +32,20 @@ final class StoredPaths {
         this.root = root;
     }
 
-    /** A directory has moved. */
+    /** Clears the cache. Must be called after a directory has moved. */
     void forget() {
         directories.clear();
     }
 
-    /** The path of a name, which need not exist. Throws if the directory has no path. */
+    /**
+     * Returns the path of a directory entry, which need not exist. Throws if the directory has no
+     * path.
+     */
     StoredPath of(InodeId directory, Name name) {
         return ofDirectory(directory).toBuilder().addSteps(step(directory, name)).build();
     }
 
-    /** The first paths of an inode. An orphan has none. */
+    /** Returns up to {@code limit} paths of an inode. An orphan has none. */
     Stream<StoredPath> of(InodeId inode, int limit) {
         if (inode.live().equals(root)) {
             return Stream.of(StoredPath.getDefaultInstance());

@@ -32,11 +32,12 @@ import org.keelfs.wire.proto.ChangeProto.WatchEvent.Action;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
 
 /**
- * Turns one batch of commands into events. No command moves a directory that it names as a parent,
- * so the paths are read afterwards.
+ * Turns one batch of namespace commands into events for the watchers of a volume. The paths can be
+ * read after each command has been applied, because no command moves a directory that it names as a
+ * parent.
  */
 final class WatchTrail implements CommandObserver {
-    /** A change of a file is an event for each of its first names. */
+    /** A change to a file produces one event per hard link, up to this many. */
     private static final int LINKS_MAX = 64;
 
     /** Bounds the work for one batch, and the size of an event. Further events are lost. */
@@ -74,7 +75,7 @@ final class WatchTrail implements CommandObserver {
         try {
             describe(paths, issued.command(), result);
         } catch (FsException _) {
-            // A path that cannot be told must not fail the command.
+            // A path that cannot be determined must not fail the command.
             lost = true;
         }
     }

@@ -16,24 +16,25 @@ import org.keelfs.wire.proto.ChangeProto.WatchReply;
 import org.keelfs.wire.proto.ChangeProto.WatchRequest;
 
 /**
- * The latest events of the watched volumes, in one ring for each. A volume that nobody watches has
- * no ring and costs nothing. Confined to the service's executor.
+ * Buffers recent change events for the clients that watch a volume. Each watched volume has a ring
+ * buffer that clients poll, and a client that falls too far behind gets a LOST event. A volume that
+ * nobody watches has no ring and costs nothing. Confined to the service's executor.
  *
- * <p>An event may not be durable yet. The reader syncs the log before it shows one.
+ * <p>An event may not be durable yet, so the reader syncs the log before it reveals one.
  */
 public final class Watches {
     /** Heap of all rings together: about 100,000 events. */
     private static final int RINGS_BYTES = 24 << 20;
 
-    /** Heap of an event beside its encoded bytes. */
+    /** Heap overhead of an event, in addition to its encoded bytes. */
     private static final int EVENT_BYTES = 120;
 
-    /** A reply ends at this size, or at the count of changes.proto. */
+    /** A reply ends at this size, or at the event count limit in changes.proto. */
     private static final int REPLY_BYTES = 512 << 10;
 
     private static final int REPLY_EVENTS_MAX = 4096;
 
-    /** A ring ends this long after its last reader has asked. */
+    /** A ring is discarded this long after it was last polled. */
     private static final long IDLE_NS = TimeUnit.SECONDS.toNanos(60);
 
     static final WatchEvent LOST =
@@ -43,10 +44,10 @@ public final class Watches {
     private final Map<Integer, EventRing> rings = new HashMap<>();
 
     private static final class EventRing {
-        /** Tells the ring from those of earlier terms. Never 0. */
+        /** Distinguishes this ring from those of earlier leader terms. Never 0. */
         final long id = ThreadLocalRandom.current().nextLong() | 1;
 
-        /** By their numbers, which have no gaps. */
+        /** The events by sequence number. The numbers have no gaps. */
         final TreeMap<Long, ByteString> events = new TreeMap<>();
 
         long next;
@@ -70,7 +71,7 @@ public final class Watches {
         this.clock = clock;
     }
 
-    /** Takes the events of one batch of commands. */
+    /** Returns an observer that collects the events of one batch of commands. */
     public CommandObserver observer(int volume, AuditStamp stamp) {
         EventRing ring = rings.get(volume);
         return ring == null
@@ -79,14 +80,14 @@ public final class Watches {
                         volume, stamp, event -> ring.add(event, RINGS_BYTES / rings.size()));
     }
 
-    /** Ends the rings that nobody reads. */
+    /** Discards the rings that nobody reads. */
     public void tick() {
         rings.values().removeIf(ring -> clock.nanoTime() - ring.askedNs > IDLE_NS);
     }
 
     /**
-     * The events from the request's place on. LOST comes first if the ring does not have that
-     * place.
+     * Returns the events from the request's position on, or a LOST event if the ring does not
+     * contain that position.
      */
     WatchReply.Builder read(int volume, WatchRequest request) {
         if (rings.putIfAbsent(volume, new EventRing()) == null) {

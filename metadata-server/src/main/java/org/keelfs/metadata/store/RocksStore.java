@@ -42,9 +42,12 @@ import org.rocksdb.WriteBufferManager;
 import org.rocksdb.WriteOptions;
 
 /**
- * RocksDB of the metadata server: a column family for each table, and one write-ahead log, which is
- * the local metadata log. Reads are safe from any thread. One thread at a time calls {@link
- * #change}. The owner makes sure that no call is running when it closes the store.
+ * Stores the metadata server's tables in RocksDB. Each table is a column family, and all share one
+ * write-ahead log, which serves as the local metadata log. Each change is written as one atomic
+ * record, and becomes durable with a later {@link #sync}.
+ *
+ * <p>Reads are safe from any thread. One thread at a time calls {@link #change}. The owner makes
+ * sure that no call is running when it closes the store.
  */
 public final class RocksStore implements Applier.Target, AutoCloseable {
     /* Why a power cut loses a suffix and never a record in the middle: all families share one log,
@@ -64,22 +67,27 @@ public final class RocksStore implements Applier.Target, AutoCloseable {
     }
 
     /**
-     * Open sorted files. Each needs a descriptor; its index and filter are in the block cache
-     * anyway.
+     * Limit on open SST files. Each needs a file descriptor, and its index and filter are in the
+     * block cache anyway.
      */
     private static final int OPEN_FILES_MAX = 512;
 
-    /** RocksDB's own logs of the last two starts. Each start opens the database twice. */
+    /**
+     * Keeps RocksDB's own info logs of the last two starts. Each start opens the database twice.
+     */
     private static final int KEEP_LOG_FILES = 4;
 
     /**
-     * Four shards of the block cache. A small cache has shards of half a MiB by default, and one
-     * block of that size pushes all others out. Indexes and filters are partitioned for the same
+     * Gives the block cache four shards. By default a small cache has shards of half a MiB, where
+     * one block of that size evicts all others. Indexes and filters are partitioned for the same
      * reason.
      */
     private static final int CACHE_SHARD_BITS = 2;
 
-    /** About 10,000 rows. A search steps over these in a millisecond. */
+    /**
+     * Memtable size of the queue tables: about 10,000 rows, which a search can skip in a
+     * millisecond.
+     */
     private static final long QUEUE_BUFFER_BYTES = 512 << 10;
 
     private static final long ARENA_BLOCK_BYTES = 64 << 10;
@@ -137,7 +145,7 @@ public final class RocksStore implements Applier.Target, AutoCloseable {
         try {
             records = records(db);
             synced = new SyncedRecords(directory);
-            // Opening has written the log's content to synced files.
+            // Opening the database has flushed the log's content to synced files.
             synced.onSynced(records);
         } catch (RocksDBException | IOException e) {
             closeAll();
@@ -163,7 +171,7 @@ public final class RocksStore implements Applier.Target, AutoCloseable {
         return new RocksStore(directory, budget);
     }
 
-    /** Refuses a log that ends before its synced end. Changes nothing. */
+    /** Refuses a log that has fewer records than are known to have been synced. Changes nothing. */
     private static void checkHistory(Path directory) throws RocksDBException {
         long before;
         try {
@@ -174,7 +182,8 @@ public final class RocksStore implements Applier.Target, AutoCloseable {
         if (before == 0) {
             return;
         }
-        // Rows of other families are not read here: they would fill the memory once more.
+        // Open only the default family, because the rows of the others would be loaded into memory
+        // a second time.
         var found = new ArrayList<ColumnFamilyHandle>();
         try (var options = new DBOptions().setWalRecoveryMode(RECOVERY);
                 var family = new ColumnFamilyOptions();
@@ -261,8 +270,9 @@ public final class RocksStore implements Applier.Target, AutoCloseable {
                         .setMemtablePrefixBloomSizeRatio(0.02)
                         .setMemtableWholeKeyFiltering(true)
                         .setCompressionType(CompressionType.LZ4_COMPRESSION)
-                        // Each flush has some old keys, such as a directory's. So a compaction of a
-                        // few small files rewrites the whole first level, by default 256 MiB.
+                        // Keep the first level small. Each flush contains some old keys, such as a
+                        // directory's, so compacting a few small files rewrites that whole level,
+                        // by default 256 MiB.
                         .setMaxBytesForLevelBase(budget.memtableBytes())
                         .setTargetFileSizeBase(budget.memtableBytes() / 2)
                         .setTargetFileSizeMultiplier(2)
@@ -270,9 +280,9 @@ public final class RocksStore implements Applier.Target, AutoCloseable {
     }
 
     /**
-     * For tables whose rows are soon deleted, and that are searched from their start all the time.
-     * A search steps over each deleted row until RocksDB has compacted it. So these tables are
-     * compacted early.
+     * Returns the options for queue-like tables, whose rows are soon deleted and which are
+     * constantly scanned from the start. A scan has to skip each deleted row until RocksDB has
+     * compacted it away, so these tables are compacted early.
      */
     private ColumnFamilyOptions queueOptions(ColumnFamilyOptions others) {
         return own(
@@ -286,12 +296,15 @@ public final class RocksStore implements Applier.Target, AutoCloseable {
                         .setLevel0StopWritesTrigger(2 * QUEUE_FILES_MAX));
     }
 
-    /** The committed state at each call. Changes throw. */
+    /**
+     * Returns a read-only view in which each call sees the latest committed state. Attempts to
+     * change it throw.
+     */
     Tables tables() {
         return tables;
     }
 
-    /** The same as keys and values. */
+    /** Returns a read-only view of the latest committed state, as raw keys and values. */
     public KeySpace keys() {
         return committed;
     }
@@ -370,15 +383,18 @@ public final class RocksStore implements Applier.Target, AutoCloseable {
         records = count;
     }
 
-    /** Number of records so far, also over restarts. Only a power cut can take it back. */
+    /**
+     * Returns the number of records written so far, across restarts. Only a power cut can decrease
+     * it.
+     */
     @Override
     public long position() {
         return records;
     }
 
     /**
-     * Makes a consistent copy that {@link #open} takes. Its sorted files are hard links. Changes
-     * may go on meanwhile.
+     * Makes a consistent copy that {@link #open} accepts. Its SST files are hard links. Changes may
+     * continue during the call.
      *
      * @param directory does not exist yet; its parent does
      */
@@ -391,7 +407,10 @@ public final class RocksStore implements Applier.Target, AutoCloseable {
         StoreFormat.write(directory, MetadataFormat.of(tables));
     }
 
-    /** Reads all sorted files. A {@link StoreException} names a damaged one. */
+    /**
+     * Reads all SST files and verifies their checksums. A {@link StoreException} names a damaged
+     * one.
+     */
     public void verifyChecksums() {
         try {
             db.verifyChecksum();
@@ -467,7 +486,8 @@ public final class RocksStore implements Applier.Target, AutoCloseable {
                 if (bound != null) {
                     bounded.setIterateUpperBound(bound);
                 }
-                // Walks over chunks would push the rows of programs out of the cache.
+                // Full scans of chunks bypass the cache, because they would evict the rows that
+                // applications use.
                 bounded.setFillCache(
                         family != Family.NODE_SET && (bound != null || family != Family.CHUNK));
                 try (RocksIterator at = db.newIterator(handle(family), bounded)) {
@@ -493,7 +513,10 @@ public final class RocksStore implements Applier.Target, AutoCloseable {
         }
     }
 
-    /** The first key behind all keys with this prefix. No id consists of ones only. */
+    /**
+     * Returns the first key after all keys with this prefix. It exists because no id consists only
+     * of one bits.
+     */
     private static byte[] end(byte[] prefix) {
         byte[] end = prefix.clone();
         for (int i = end.length - 1; i >= 0; i--) {

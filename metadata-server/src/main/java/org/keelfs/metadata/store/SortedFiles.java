@@ -8,7 +8,10 @@ import org.rocksdb.Options;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.SstFileReader;
 
-/** The sorted files of a checkpoint. They are hard links, so the checkpoint has not read them. */
+/**
+ * Verifies the SST files of a RocksDB checkpoint. They are hard links, so creating the checkpoint
+ * has not read them and would not notice damage.
+ */
 public final class SortedFiles {
     private SortedFiles() {}
 

@@ -1,12 +1,12 @@
 package org.keelfs.metadata.store;
 
 /**
- * Memory of a metadata store.
+ * The memory and log size limits of a metadata store.
  *
- * @param blockCacheBytes index, filter and data blocks read from files
- * @param memtableBytes rows not yet written to sorted files, of all tables together
- * @param walBytes log files on disk before the oldest table is written out; limits the time of
- *     recovery
+ * @param blockCacheBytes cache for index, filter and data blocks read from files
+ * @param memtableBytes rows not yet written to SST files, for all tables together
+ * @param walBytes size of the log files on disk at which the oldest memtable is flushed; limits the
+ *     recovery time
  */
 public record StoreBudget(long blockCacheBytes, long memtableBytes, long walBytes) {
     /** The default settings, for tests. This budget holds the hot rows of about 200,000 inodes. */

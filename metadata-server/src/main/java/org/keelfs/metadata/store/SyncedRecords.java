@@ -11,9 +11,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Stores how many records of the log are synced, in a small file beside the log (decision 0066).
- * The file is written after each sync, so it never names more records than the disk has. The file
- * itself is synced only now and then, so after a power cut it may name fewer. Confined to the
+ * Records how many log records have been synced, in a small file beside the log (decision 0066).
+ * RocksDB's recovery stops at a damaged record just as it does at a torn one, so without this count
+ * the loss of synced records would go unnoticed.
+ *
+ * <p>The file is written after each sync, so it never claims more records than the disk has. The
+ * file itself is synced only occasionally, so after a power cut it may claim fewer. Confined to the
  * thread that syncs the log.
  */
 final class SyncedRecords implements AutoCloseable {
@@ -21,7 +24,7 @@ final class SyncedRecords implements AutoCloseable {
 
     private static final String NAME = "synced-records";
 
-    /** The number and the CRC-32C of its bytes. */
+    /** File size: the record count, followed by its CRC-32C. */
     private static final int BYTES = 12;
 
     /** Time between two syncs of this file. That is about one in a thousand of the log's syncs. */
@@ -46,7 +49,7 @@ final class SyncedRecords implements AutoCloseable {
         syncedNs = System.nanoTime() - SYNC_INTERVAL_NS;
     }
 
-    /** The number in the file of this directory, or 0 without a valid file. */
+    /** Returns the count recorded in this directory, or 0 if there is no valid file. */
     static long in(Path directory) throws IOException {
         Path file = directory.resolve(NAME);
         if (!Files.exists(file)) {
@@ -70,7 +73,7 @@ final class SyncedRecords implements AutoCloseable {
         return (int) checksum.getValue();
     }
 
-    /** This many records are on disk. */
+    /** Records that this many log records are on disk. */
     void onSynced(long records) throws IOException {
         var bytes = ByteBuffer.allocate(BYTES).putLong(records).putInt(checksum(records)).flip();
         while (bytes.hasRemaining()) {

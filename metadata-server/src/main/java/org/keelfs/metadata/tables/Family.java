@@ -2,7 +2,9 @@ package org.keelfs.metadata.tables;
 
 import java.nio.charset.StandardCharsets;
 
-/** Column families. {@link Keys} has their keys. Append new ones at the end. */
+/**
+ * The column families of the database. {@link Keys} encodes their keys. Append new ones at the end.
+ */
 public enum Family {
     INODE,
     ENTRY,

@@ -3,8 +3,8 @@ package org.keelfs.metadata.tables;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sorted keys and values by family: in memory, in RocksDB or a snapshot of it, or the changes of a
- * command on top of these.
+ * A sorted key-value store with column families, on which the metadata tables are built. It may be
+ * in memory, RocksDB or a RocksDB snapshot, or the changes of a command on top of one of these.
  */
 public interface KeySpace {
     byte @Nullable [] get(Family family, byte[] key);

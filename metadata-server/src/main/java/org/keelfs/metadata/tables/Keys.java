@@ -5,9 +5,10 @@ import java.util.Arrays;
 import org.keelfs.base.Invariant;
 
 /**
- * Keys as bytes. Numbers are big endian: so the order of the bytes is the order of the tables.
+ * Encodes the keys of the tables as bytes. Numbers are big endian, so that byte order equals the
+ * sort order of the tables.
  *
- * <p>DESIGN, "Metadata tables", has the key and the value of each table.
+ * <p>DESIGN, "Metadata tables", lists the key and the value of each table.
  */
 final class Keys {
     static final byte PIN_BY_INODE = 1;
@@ -38,7 +39,7 @@ final class Keys {
     static final byte LAST_CHANGE = 38;
     static final byte MEMBER = 60;
 
-    /** These three go on with volume:4 kind:1 id:8. */
+    /** Keys of these three kinds continue with volume:4 kind:1 id:8 (sizes in bytes). */
     static final byte USAGE = 65;
 
     static final byte QUOTA = 66;

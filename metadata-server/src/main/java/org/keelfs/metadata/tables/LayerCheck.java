@@ -9,16 +9,16 @@ import org.keelfs.base.Plural;
 import org.keelfs.schema.SnapshotRow;
 
 /**
- * Compares the rows of the snapshots with each {@link LayerList}, and the two families of {@link
- * PastRows} with each other.
+ * Checks the consistency of the snapshot tables. It compares the snapshot rows with each volume's
+ * {@link LayerList}, and the two column families of {@link PastRows} with each other.
  *
- * @param snapshots of all volumes
- * @param onRow may throw to end the check
+ * @param snapshots the snapshots of all volumes
+ * @param onRow called for each row; may throw to abort the check
  */
 record LayerCheck(KeySpace keys, List<SnapshotRow> snapshots, Runnable onRow) {
     private static final byte[] ALL = {};
 
-    /** Returns the contradictions. */
+    /** Returns a description of each inconsistency. */
     List<String> run() {
         List<String> found = new ArrayList<>();
         checkLists(found);

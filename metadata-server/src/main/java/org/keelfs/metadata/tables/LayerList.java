@@ -6,9 +6,11 @@ import java.util.List;
 import org.keelfs.schema.SnapshotRow;
 
 /**
- * The numbers of a volume's snapshots in one row. Each change of a saved row reads it, so it needs
- * no parser: last number:4, time of the last change:8, and 4 bytes for each snapshot, ascending.
- * The number of a snapshot that is being deleted is negated. That of a hidden one has a flag.
+ * A compact list of a volume's snapshot numbers, stored in one row. Every change to a row that
+ * snapshots preserve reads this list, so its format needs no parser: the last allocated number (4
+ * bytes), the time of the last change (8 bytes), and 4 bytes for each snapshot in ascending order.
+ * The number of a snapshot that is being deleted is negated, and that of a hidden snapshot carries
+ * a flag.
  */
 record LayerList(int volume, byte[] value) {
     private static final int HEADER_BYTES = 12;
@@ -38,12 +40,12 @@ record LayerList(int volume, byte[] value) {
         return value.array();
     }
 
-    /** The last number that was drawn. */
+    /** The last snapshot number that was allocated. */
     int lastNumber() {
         return Keys.intAt(value, 0);
     }
 
-    /** When the last name came or went, milliseconds since 1970. */
+    /** When a snapshot name was last added or removed, in milliseconds since 1970. */
     long changedMs() {
         return Keys.longAt(value, Integer.BYTES);
     }
@@ -69,13 +71,13 @@ record LayerList(int volume, byte[] value) {
         return false;
     }
 
-    /** Whether this is the list of these rows. */
+    /** Whether this list matches the given snapshot rows. */
     boolean lists(List<SnapshotRow> rows) {
         return lastNumber() >= top()
                 && Arrays.equals(value, encode(lastNumber(), changedMs(), rows));
     }
 
-    /** The newest snapshot, also if it is being deleted; or 0. */
+    /** The number of the newest snapshot, even if it is being deleted, or 0 if there is none. */
     int top() {
         return value.length == HEADER_BYTES
                 ? 0

@@ -15,18 +15,19 @@ import org.keelfs.schema.SnapshotTables;
 import org.keelfs.schema.Tables;
 
 /**
- * Merges the layers between two snapshots by inode. Serves one call.
+ * Finds the inodes that may differ between two snapshots, by merging the layers of saved rows
+ * between them in inode order. An instance serves one call.
  *
- * <p>A deletion moves a row only to the next older snapshot. So the row stays between the two, and
- * a later call can go on behind any inode.
+ * <p>Deleting a snapshot moves a row only to the next older snapshot. The row therefore stays
+ * between the two, and a later call can continue after any inode.
  */
 final class LayerMerge {
-    /** Seeks and comparisons of one call: a fraction of a second. */
+    /** Limit on the seeks and comparisons of one call, which take a fraction of a second. */
     private static final int STEPS_MAX = 16_384;
 
     /**
-     * Saved positions of one file that are compared. Only the removal of a huge file's end leaves
-     * more that are equal. Such a file counts as changed.
+     * Limit on the saved chunk positions of one file that are compared. Only removing the tail of a
+     * huge file leaves more that are equal, and such a file is reported as changed.
      */
     private static final int POSITIONS_MAX = 16_384;
 
@@ -85,7 +86,8 @@ final class LayerMerge {
         if (!(tables.inode(older) instanceof InodeRow row) || !row.attributes().isRegular()) {
             return false;
         }
-        // The positions behind a truncation may go into a later layer.
+        // Compare the truncations, because the chunk positions beyond one may be saved in a later
+        // layer.
         if (!cuts(older).containsAll(cuts(newer))) {
             return true;
         }

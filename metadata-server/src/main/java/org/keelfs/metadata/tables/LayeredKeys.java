@@ -12,11 +12,12 @@ import org.keelfs.schema.Counter;
 import org.keelfs.schema.proto.Rows;
 
 /**
- * A key space with snapshots. A change first saves the old row, and the key of an old inode reads
- * the layers. As thread-safe as its base.
+ * Adds copy-on-write snapshots to a key space. Before a row changes, its old version is saved in a
+ * snapshot's layer, and reads of an inode in a snapshot are served from those layers. As
+ * thread-safe as its base.
  *
- * <p>A row is saved for the newest snapshot that has its inode. So a new file costs one version of
- * its inode and of its name, and none of its chunks or attributes.
+ * <p>A row is saved for the newest snapshot that contains its inode. A new file therefore costs one
+ * saved version of its inode and of its directory entry, and none for its chunks or attributes.
  */
 final class LayeredKeys implements KeySpace {
     private static final byte[] SNAPSHOTS = Keys.counter(Counter.SNAPSHOTS.ordinal());
@@ -99,7 +100,8 @@ final class LayeredKeys implements KeySpace {
             if (next == null
                     && saved.value() == null
                     && past.firstFrom(row, saved.layer() + 1, to.layers) == null) {
-                // The row is absent again, so a temporary file leaves nothing.
+                // The row is absent again, so drop the saved version. A temporary file thus leaves
+                // nothing behind.
                 past.delete(to.layers.volume(), row, saved.layer());
             }
             return;
@@ -121,7 +123,8 @@ final class LayeredKeys implements KeySpace {
         if (inode == null && isInode) {
             inode = next;
         } else if (inode == null && lastVersion(owner) instanceof RowVersion last) {
-            // A removal goes on after the end of its inode, also across later snapshots.
+            // The removal of a file's rows continues after its inode is deleted, even across later
+            // snapshots.
             inode = last.value();
             lastLayer = last.layer();
         }

@@ -13,11 +13,16 @@ import org.keelfs.schema.SnapshotRow;
 import org.keelfs.schema.proto.Rows;
 
 /**
- * Reads the rows of old inodes, and makes up those of {@code .snapshots}. All inode numbers in keys
- * and values include the snapshot. A snapshot that is hidden or being deleted has no rows.
+ * Presents snapshots as ordinary directory trees. It reads the rows of inodes in a snapshot, and
+ * synthesizes the rows of the {@code .snapshots} directory, which is not stored. All inode numbers
+ * in the keys and values that it returns include the snapshot number. A snapshot that is hidden or
+ * being deleted has no rows.
  */
 record OldRows(KeySpace keys, PastRows past) {
-    /** The position of {@code .snapshots} in the root, for paths. Listings begin behind it. */
+    /**
+     * The position of {@code .snapshots} in the root directory, used to reconstruct paths. Listings
+     * begin after it.
+     */
     private static final long DIRECTORY_POSITION = EntryRow.FIRST_POSITION - 1;
 
     private static final int DIRECTORY_MODE = 0555;
@@ -59,7 +64,8 @@ record OldRows(KeySpace keys, PastRows past) {
         if (inode != null && id.isSnapshotDirectory()) {
             scanDirectory(from, inode, visitor);
         } else if (inode != null) {
-            // The directory may have grown by millions of entries since.
+            // Bound the scan, because the live directory may have grown by millions of entries
+            // since the snapshot.
             byte[] end =
                     from.family() == Family.POSITION
                             ? Keys.of(id.live().value(), inode.getNextPosition())
@@ -81,7 +87,8 @@ record OldRows(KeySpace keys, PastRows past) {
     }
 
     /**
-     * The stored inode; for {@code .snapshots} the live root. A file without a name is left out.
+     * Returns the stored inode, or the live root for {@code .snapshots}. A file without links is
+     * treated as absent.
      */
     private Rows.@Nullable Inode inode(InodeId id) {
         RowKey row = RowKey.ofInode(id.live());
@@ -105,7 +112,7 @@ record OldRows(KeySpace keys, PastRows past) {
         return Keys.of(owner.value(), Keys.from(key, Long.BYTES));
     }
 
-    /** The number of another inode in the same snapshot. 0 stays 0. */
+    /** Returns the number of another inode within the same snapshot. 0 is returned unchanged. */
     private static long beside(InodeId id, long other) {
         return other == 0 ? 0 : new InodeId(other).inSnapshot(id.snapshot()).value();
     }

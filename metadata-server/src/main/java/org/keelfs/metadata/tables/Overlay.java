@@ -7,23 +7,31 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Changes on top of a base: those of one command, or those that a log has not committed. Confined
- * to the applying thread.
+ * A key space that buffers changes in memory on top of a base, which it leaves untouched. Reads see
+ * the buffered changes. It holds either the changes of one command, so that they can be written
+ * atomically or discarded, or the changes that a log has not committed yet. Confined to the
+ * applying thread.
  */
 public final class Overlay implements KeySpace {
-    /** Marks a key that is not there. Compared by identity. */
+    /** Marks an absent key. Compared by identity. */
     private static final byte[] DELETED = new byte[0];
 
-    /** Heap for a row, beside its key and value. */
+    /** Heap overhead of a row, in addition to its key and value. */
     private static final int ROW_BYTES = 80;
 
-    /** A look at a row costs time, also if the row is held already. */
+    /**
+     * Nominal charge for each access to a row, because it takes time even if the row is already
+     * held.
+     */
     private static final int LOOK_BYTES = 24;
 
     private final KeySpace base;
     private final MemoryKeys changes = new MemoryKeys();
 
-    /** Rows that the command has read from the base. Commands read some rows many times. */
+    /**
+     * Cache of the rows that the command has read from the base, because commands read some rows
+     * many times.
+     */
     private final MemoryKeys read = new MemoryKeys();
 
     private final boolean cachesReads;
@@ -35,7 +43,10 @@ public final class Overlay implements KeySpace {
         void change(Family family, byte[] key, byte @Nullable [] value) throws X;
     }
 
-    /** For one command. The base must stay unchanged meanwhile. */
+    /**
+     * Creates an overlay for one command. It caches reads, so the base must not change while it is
+     * in use.
+     */
     public Overlay(KeySpace base) {
         this(base, true);
     }
@@ -45,7 +56,7 @@ public final class Overlay implements KeySpace {
         this.cachesReads = cachesReads;
     }
 
-    /** For a base that changes. */
+    /** Creates an overlay that does not cache reads, for a base that may change. */
     public static Overlay uncached(KeySpace base) {
         return new Overlay(base, false);
     }
@@ -104,8 +115,8 @@ public final class Overlay implements KeySpace {
     }
 
     /**
-     * Memory of the rows that were read and changed, at most, and a little for each look. So a
-     * limit bounds the time too.
+     * Returns an upper bound on the memory of the rows read and changed, plus a small charge for
+     * each access, so that a limit on this value also bounds the running time.
      */
     long heldBytes() {
         return heldBytes;

@@ -25,15 +25,15 @@ record PastRows(KeySpace keys) {
     private static final int OWNER_BYTES = Long.BYTES;
     private static final int LAYER_PREFIX_BYTES = 2 * Integer.BYTES;
 
-    /** Rows of which a scan holds the old versions at a time. */
+    /** The number of rows whose old versions a scan holds in memory at a time. */
     private static final int PAGE = 256;
 
     /**
-     * @param value null: the row was absent
+     * @param value the row's value, or null if the row was absent
      */
     record RowVersion(int layer, byte @Nullable [] value) {}
 
-    /** A row of a saved family. */
+    /** The key of a row in a column family that snapshots preserve. */
     record RowKey(Family family, byte[] key) {
         InodeId owner() {
             return new InodeId(Keys.longAt(key, 0));
@@ -84,7 +84,7 @@ record PastRows(KeySpace keys) {
         return ByteBuffer.allocate(LAYER_PREFIX_BYTES).putInt(volume).putInt(layer).array();
     }
 
-    /** The place of a row in the order of a layer. */
+    /** Returns the position of a row in the sort order of a layer. */
     static byte[] cursorOf(RowKey row) {
         return ByteBuffer.allocate(row.key.length + 1)
                 .put(row.key, 0, OWNER_BYTES)
@@ -132,14 +132,20 @@ record PastRows(KeySpace keys) {
                 (key, stored) -> visitor.test(versionOf(key, stored)));
     }
 
-    /** The first version from this layer up. Null: the snapshot sees the live row. */
+    /**
+     * Returns the first version in this layer or a newer one. Null means that the snapshot sees the
+     * live row.
+     */
     @Nullable RowVersion firstFrom(RowKey row, int layer) {
         var found = new ArrayList<RowVersion>(1);
         forEachFrom(row, layer, version -> !found.add(version));
         return found.isEmpty() ? null : found.getFirst();
     }
 
-    /** The same. The newest layer needs no seek, and most changes ask for that one. */
+    /**
+     * Returns the first version in this layer or a newer one, or null. Uses the layer list to avoid
+     * a seek for the newest layer, which most changes ask for.
+     */
     @Nullable RowVersion firstFrom(RowKey row, int layer, LayerList layers) {
         if (layer > layers.top()) {
             return null;
@@ -164,7 +170,8 @@ record PastRows(KeySpace keys) {
     /**
      * {@link KeySpace#scan} over the rows of one inode, as a snapshot sees them.
      *
-     * @param end the snapshot has no key from this one on; null: that is not known
+     * @param end a key from which on the snapshot is known to have no rows, or null if none is
+     *     known
      */
     void scan(RowKey first, byte @Nullable [] end, int snapshot, KeySpace.Visitor visitor) {
         byte[] prefix = Arrays.copyOf(first.key, OWNER_BYTES);

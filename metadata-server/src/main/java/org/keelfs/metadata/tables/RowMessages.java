@@ -34,8 +34,8 @@ import org.keelfs.schema.VolumeRow;
 import org.keelfs.schema.proto.Rows;
 
 /**
- * Converts rows to the messages of rows.proto and back. A message lacks the fields of its key, so a
- * method that reads a row takes these as arguments.
+ * Converts rows to and from the messages of rows.proto. A message omits the fields that are part of
+ * its key, so the methods that decode a row take those as arguments.
  */
 final class RowMessages {
     private static final FileType[] TYPES = FileType.values();

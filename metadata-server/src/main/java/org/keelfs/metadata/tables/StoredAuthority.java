@@ -10,7 +10,10 @@ import org.keelfs.schema.CertificateRow;
 import org.keelfs.schema.InvitationRow;
 import org.keelfs.schema.proto.Rows;
 
-/** {@link AuthorityTables} over a key space. As thread-safe as the key space. */
+/**
+ * Implements {@link AuthorityTables}, the tables of the CA, over a key space. As thread-safe as the
+ * key space.
+ */
 record StoredAuthority(KeySpace keys) implements AuthorityTables {
     @Override
     public byte @Nullable [] backupKey() {

@@ -8,8 +8,8 @@ import org.keelfs.schema.LinkRow;
 import org.keelfs.schema.proto.Rows;
 
 /**
- * The index from inodes to their names. Most inodes have one name. So the first name is one row,
- * and needs no scan.
+ * The reverse index from an inode to its directory entries (hard links). Most inodes have only one
+ * link, so the first is stored in a row of its own that can be read without a scan.
  */
 record StoredLinks(KeySpace keys) {
     private static final byte[] PRESENT = {};
@@ -57,7 +57,7 @@ record StoredLinks(KeySpace keys) {
         }
     }
 
-    /** The inode is deleted. */
+    /** Removes the remaining link row when the inode is deleted. */
     void removeLast(InodeId inode) {
         keys.delete(Family.LINK, Keys.of(inode.value()));
     }

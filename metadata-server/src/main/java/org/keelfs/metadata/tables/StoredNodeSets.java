@@ -14,14 +14,18 @@ import org.keelfs.schema.NodeSetEntry;
 import org.keelfs.schema.NodeSetTables;
 
 /**
- * The family NODE_SET. A new chunk and a deleted one each change two keys: an entry and a counter.
+ * Implements {@link NodeSetTables} in the column family NODE_SET, which indexes chunks by the set
+ * of nodes that store them. Creating or deleting a chunk changes two keys: an entry and a counter.
  */
 final class StoredNodeSets implements NodeSetTables {
     private static final byte COUNT = 1;
     private static final byte ENTRY = 2;
     private static final byte[] PRESENT = {};
 
-    /** The kind, k, and the number of nodes. */
+    /**
+     * Size of the key's header: the kind, the number of data fragments (k), and the number of
+     * nodes.
+     */
     private static final int HEAD_BYTES = 3;
 
     private final KeySpace keys;
@@ -30,7 +34,7 @@ final class StoredNodeSets implements NodeSetTables {
         this.keys = keys;
     }
 
-    /** Follows the change of a row. Null stands for no row. */
+    /** Updates the index after a row has changed. Null stands for an absent row. */
     void follow(@Nullable NodeSetEntry before, @Nullable NodeSetEntry after) {
         if (Objects.equals(before, after)) {
             return;

@@ -18,7 +18,10 @@ import org.keelfs.wire.proto.PackProto.PackTotalsValue;
 import org.keelfs.wire.proto.PackProto.PackValue;
 import org.keelfs.wire.proto.PackProto.PackedChunkValue;
 
-/** The family PACK. */
+/**
+ * Implements {@link PackTables} in the column family PACK. It stores the erasure-coded chunks
+ * (packs), and maintains their indexes by fragment and by fingerprint, and their totals.
+ */
 final class StoredPacks implements PackTables {
     private static final byte PACK = 1;
     private static final byte PACKED = 2;

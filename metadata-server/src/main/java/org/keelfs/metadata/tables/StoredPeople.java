@@ -18,7 +18,10 @@ import org.keelfs.schema.PersonRow;
 import org.keelfs.schema.RoleRow;
 import org.keelfs.schema.proto.Rows;
 
-/** {@link PeopleTables} over a key space. As thread-safe as the key space. */
+/**
+ * Implements {@link PeopleTables}, the tables of users, groups, hosts and their roles, over a key
+ * space. As thread-safe as the key space.
+ */
 record StoredPeople(KeySpace keys) implements PeopleTables {
     /** Separates a name from a volume in a key. No name of a user or group has this character. */
     static final char SEPARATOR = '/';

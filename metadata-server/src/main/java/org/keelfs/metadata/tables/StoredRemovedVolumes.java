@@ -12,8 +12,9 @@ import org.keelfs.schema.VolumeRow;
 import org.keelfs.schema.proto.Rows;
 
 /**
- * {@link RemovedVolumeTables} over a key space. Each kind of row that belongs to a volume, and to
- * none of its inodes, must be listed here. As thread-safe as the key space.
+ * Implements {@link RemovedVolumeTables} over a key space. Every kind of row that belongs to a
+ * volume, but not to one of its inodes, must be listed here so that it is deleted with the volume.
+ * As thread-safe as the key space.
  */
 record StoredRemovedVolumes(KeySpace keys) implements RemovedVolumeTables {
     /** Kinds of the family CLUSTER with the key "user or group / name of the volume". */
@@ -75,8 +76,8 @@ record StoredRemovedVolumes(KeySpace keys) implements RemovedVolumeTables {
     }
 
     /**
-     * A new volume may take the name at once, so these rows cannot wait. Each user or group has one
-     * of each kind at most.
+     * Begins the removal. The rows keyed by the volume's name are deleted immediately, because a
+     * new volume may reuse the name at once. Each user or group has at most one row of each kind.
      */
     @Override
     public void begin(VolumeRow volume) {

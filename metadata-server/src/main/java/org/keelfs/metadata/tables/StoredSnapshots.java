@@ -27,7 +27,9 @@ import org.keelfs.schema.proto.Rows;
 
 /** {@link SnapshotTables} over a key space. As thread-safe as the key space. */
 final class StoredSnapshots implements SnapshotTables {
-    /** Memory of the rows of one step of a deletion. An extended attribute may have 64 KiB. */
+    /**
+     * Memory limit for the rows of one deletion step. A single extended attribute may take 64 KiB.
+     */
     private static final int STEP_BYTES = 4 << 20;
 
     private final LayeredKeys layered;
@@ -126,7 +128,8 @@ final class StoredSnapshots implements SnapshotTables {
     }
 
     /**
-     * The time always grows: NFS clients keep their listing of {@code .snapshots} while it stays.
+     * Updates the layer list. Its change time always increases, because NFS clients keep their
+     * cached listing of {@code .snapshots} while that time is unchanged.
      */
     private void onChanged(int volume, long nowMs) {
         LayerList layers = LayerList.of(keys, volume);
@@ -239,8 +242,9 @@ final class StoredSnapshots implements SnapshotTables {
     }
 
     /**
-     * A layer in deletion gets no new rows. So the cursor passes none, and spares the steps over
-     * deleted keys.
+     * Deletes the next rows of a layer, starting at a stored cursor, which avoids scanning over
+     * already deleted keys. The cursor misses nothing, because a layer that is being deleted gets
+     * no new rows.
      */
     @Override
     public boolean deleteStep(int volume, int number, int rowsMax) {
@@ -276,7 +280,10 @@ final class StoredSnapshots implements SnapshotTables {
         return true;
     }
 
-    /** A version moves to the next older snapshot if that one reads it. */
+    /**
+     * Moves a row version to the next older snapshot if that snapshot depends on it, and drops it
+     * otherwise.
+     */
     private void moveOrDrop(LayerList layers, RowKey row, int layer) {
         byte[] value = Objects.requireNonNull(past.in(row, layer)).value();
         int older = layers.livingUpTo(layer);

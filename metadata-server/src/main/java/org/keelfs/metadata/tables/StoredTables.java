@@ -42,8 +42,9 @@ import org.keelfs.schema.VolumeRow;
 import org.keelfs.schema.XattrRow;
 
 /**
- * Tables over a key space: converts rows and keys to bytes and back. As thread-safe as its key
- * space.
+ * Implements {@link Tables} over a key space, by converting rows and their keys to and from bytes.
+ * It also keeps the secondary indexes up to date, and goes through {@link LayeredKeys} so that
+ * snapshots keep the old rows. As thread-safe as its key space.
  */
 public final class StoredTables implements Tables {
     private static final byte[] ALL = {};
@@ -434,7 +435,7 @@ public final class StoredTables implements Tables {
     @Override
     public boolean deleteReplies(SessionId session, long first, long end, int limit) {
         if (end - first <= limit) {
-            // Nearly all of them exist. Checking first would cost more.
+            // Delete without checking, which is cheaper because nearly all of these rows exist.
             for (long sequence = first; sequence < end; sequence++) {
                 keys.delete(Family.REPLY, Keys.of(session.value(), sequence));
             }

@@ -12,14 +12,14 @@ import org.keelfs.schema.Usage;
 import org.keelfs.schema.UsageTables;
 
 /**
- * {@link UsageTables} over a key space. A value is a list of numbers of 8 bytes. As thread-safe as
- * the key space.
+ * Implements {@link UsageTables} over a key space. Each value is a list of 8-byte numbers. As
+ * thread-safe as the key space.
  */
 record StoredUsage(KeySpace keys) implements UsageTables {
     private static final int KEY_BYTES = 14;
     private static final int USAGE_BYTES = 2 * Long.BYTES;
 
-    /** Carries of one step. */
+    /** The most carries that one step propagates. */
     private static final int CARRIES_MAX = 256;
 
     private static byte[] keyOf(byte table, QuotaAccount account) {
@@ -49,7 +49,7 @@ record StoredUsage(KeySpace keys) implements UsageTables {
         return value == null ? Usage.ZERO : usageAt(value, 0);
     }
 
-    /** Adds to a row of USAGE or CARRY. Zero has no row. */
+    /** Adds to a row of USAGE or CARRY. A value of zero is stored as no row. */
     void add(byte table, QuotaAccount account, Usage difference) {
         if (!difference.equals(Usage.ZERO)) {
             Usage sum = get(table, account).plus(difference);

@@ -18,16 +18,19 @@ import org.keelfs.schema.Usage;
 import org.keelfs.schema.proto.Rows;
 
 /**
- * The changes of the usage sums in one record (DESIGN, "Quotas"). Confined to the applying thread.
+ * Keeps the usage sums for quotas up to date, by comparing the inodes before and after one log
+ * record (DESIGN, "Quotas"). A change in a directory must propagate to all its ancestors. To bound
+ * the work per record, the part that has not reached a directory's parent yet is stored as that
+ * directory's carry. Confined to the applying thread.
  *
- * <p>After each record the sum of a directory equals its inodes, plus the sums of its
- * subdirectories, minus their carries. So a directory moves with "sum minus carry", and a record
- * may stop on its way up at any directory.
+ * <p>After each record, the sum of a directory equals the usage of its inodes, plus the sums of its
+ * subdirectories, minus their carries. A renamed directory therefore moves "sum minus carry", and a
+ * record may stop propagating at any directory.
  */
 final class UsageChanges {
     /**
-     * Directories that one record passes on its way up: some milliseconds. The rest becomes
-     * carries.
+     * The most directories through which one record propagates changes, which takes a few
+     * milliseconds. The rest is stored as carries.
      */
     private static final int STEPS_MAX = 2_048;
 
@@ -38,16 +41,17 @@ final class UsageChanges {
     private final Map<QuotaAccount, Usage> moving = new LinkedHashMap<>();
 
     /**
-     * A directory is mostly younger than its parent. So the highest number goes first, and most
-     * parents are written once.
+     * Pending differences by directory. They are processed from the highest inode number down,
+     * because a directory is usually younger than its parent, so that most parents are written only
+     * once.
      */
     private final TreeMap<QuotaAccount, Usage> directories =
             new TreeMap<>(Comparator.comparingLong(QuotaAccount::id));
 
     /**
-     * Where an inode counts, and how much.
+     * The accounts to which an inode is charged, and its own usage.
      *
-     * @param parent the directory of its first name, or null
+     * @param parent the directory of its first link, or null
      */
     private record Counted(List<QuotaAccount> owners, @Nullable QuotaAccount parent, Usage own) {}
 
@@ -151,7 +155,7 @@ final class UsageChanges {
         }
     }
 
-    /** Writes all differences, and passes those of directories up. */
+    /** Writes all differences, and propagates those of directories to their ancestors. */
     void write() {
         owners.forEach((owner, difference) -> rows.add(Keys.USAGE, owner, difference));
         Map<QuotaAccount, Usage> movedIn = new LinkedHashMap<>();
@@ -172,8 +176,9 @@ final class UsageChanges {
     }
 
     /**
-     * The removal of a name always succeeds, but its file may then count under another quota. The
-     * server's bound must not refuse the bytes that mounts have accepted there.
+     * Raises the server's enforcement bound of a quota by the usage that has moved in. Removing a
+     * link always succeeds, but the file may then be charged to another quota, and the server must
+     * not refuse the writes that mounts have already accepted there.
      */
     private void liftBound(QuotaAccount directory, Usage movedIn) {
         if (rows.quota(directory) instanceof QuotaRow quota) {

@@ -7,7 +7,10 @@ import org.keelfs.metadata.log.Transaction;
 import org.keelfs.schema.ChunkRow;
 import org.keelfs.schema.Tables;
 
-/** Changes of chunks in one record. Answers each chunk, or nothing where a change came too late. */
+/**
+ * Applies several chunk changes in one log record. The result has the chunk's row for each change,
+ * or is empty where the change came too late.
+ */
 public record ChunkTransaction(List<ChunkChange> changes)
         implements Transaction<List<Optional<ChunkRow>>> {
     /** A record with one change. */

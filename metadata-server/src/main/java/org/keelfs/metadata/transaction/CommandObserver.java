@@ -5,19 +5,24 @@ import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.schema.Tables;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
 
-/** Sees the commands of one batch on the leader, while they are applied. Changes no row. */
+/**
+ * Observes the commands of one batch on the leader while they are applied. It must not change any
+ * row.
+ */
 public interface CommandObserver {
-    /** Sees nothing. */
+    /** An observer that does nothing. */
     CommandObserver NONE = new CommandObserver() {};
 
-    /** A command has run for the first time. Its record is not written yet. */
+    /**
+     * Called when a command has run for the first time. Its log record has not been written yet.
+     */
     default void onCommand(
             Tables tables, SessionRights rights, IssuedCommand issued, CommandResult result) {}
 
     /**
-     * The batch has ended.
+     * Called when the batch has ended.
      *
-     * @param written false: any number of the last commands have no effect
+     * @param written false if any number of the last commands may have had no effect
      */
     default void onEnd(boolean written) {}
 }

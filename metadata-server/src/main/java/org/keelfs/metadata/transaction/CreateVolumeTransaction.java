@@ -15,11 +15,11 @@ import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.MessageLimits;
 
 /**
- * Makes a volume with its root directory. EEXIST when the name is taken.
+ * Creates a volume with its root directory. Fails with EEXIST if the name is taken.
  *
- * @param keyring its master key, encrypted; not to be changed
+ * @param keyring the volume's master key, encrypted; the array must not be modified
  * @param uid owner of the root directory
- * @param owner of a private volume; else null
+ * @param owner the owner of a private volume, otherwise null
  */
 public record CreateVolumeTransaction(
         String name,
@@ -36,10 +36,13 @@ public record CreateVolumeTransaction(
 
     private static final int ROOT_MODE = 0755;
 
-    /** Command lines, /etc/fstab and configuration files hold such a name without quotes. */
+    /**
+     * The allowed names, which need no quoting on command lines, in /etc/fstab or in configuration
+     * files.
+     */
     private static final String NAMES = "[A-Za-z0-9][A-Za-z0-9._-]{0,63}";
 
-    /** Makes a volume with a password. */
+    /** Creates an ordinary volume, which is protected by a password. */
     public CreateVolumeTransaction(
             String name,
             int chunkBytes,

@@ -5,7 +5,10 @@ import org.keelfs.metadata.log.Transaction;
 import org.keelfs.schema.Fragment;
 import org.keelfs.schema.Tables;
 
-/** Makes fragments garbage that no pack has got, and none will. Answers their number. */
+/**
+ * Hands to the garbage collector those fragments that belong to no erasure-coded chunk (pack), and
+ * never will. The result is their number.
+ */
 public record DiscardFragmentsTransaction(List<Fragment> fragments)
         implements Transaction<Integer> {
     @Override

@@ -4,7 +4,10 @@ import org.keelfs.metadata.log.Transaction;
 import org.keelfs.schema.Counter;
 import org.keelfs.schema.Tables;
 
-/** Draws ids of chunks for packs and fragments. Answers the first of them. */
+/**
+ * Allocates consecutive chunk ids for erasure-coded chunks (packs) and their fragments. The result
+ * is the first id.
+ */
 public record DrawIdsTransaction(int count) implements Transaction<Long> {
     @Override
     public Long apply(Tables tables) {

@@ -9,14 +9,14 @@ import org.keelfs.schema.SessionRow;
 import org.keelfs.schema.Tables;
 
 /**
- * Ends a session: deletes its answers and pins, and the inodes that only these pins kept alive, a
- * limited number at once. An evicted session stays on record, because it could still reach chunks
- * (rule R11).
+ * Ends a session. It deletes the session's recorded replies and pins, up to a limit, and the inodes
+ * that only those pins kept alive. An evicted session stays on record, because its process could
+ * still reach chunks (rule R11).
  */
 public record EndSessionTransaction(SessionId session, boolean evicted)
         implements Transaction<Boolean> {
     /**
-     * Pins and answers that one command deletes. {@link
+     * The most pins and recorded replies that this transaction deletes. {@link
      * org.keelfs.metadata.gc.ReleaseSessionTransaction} deletes the rest.
      */
     public static final int ROWS_MAX = 512;

@@ -13,14 +13,15 @@ import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeRow;
 
 /**
- * Opens a session. Refused with ENOENT when the volume does not exist. Synced before it is
- * answered, because timestamps contain session numbers.
+ * Opens a session. Fails with ENOENT if the volume does not exist. The record must be synced before
+ * the reply is sent, because sector timestamps contain session numbers.
  *
- * @param volume name
- * @param mountId stable identity of the mount; not to be changed
- * @param certificate SHA-256 of role and name in the client's certificate; not to be changed
- * @param leaseTermMs for the whole life of the session
- * @param rights for the whole life of the session
+ * @param volume the volume's name
+ * @param mountId stable identity of the mount; the array must not be modified
+ * @param certificate SHA-256 of the role and name in the client's certificate; the array must not
+ *     be modified
+ * @param leaseTermMs the lease term, fixed for the life of the session
+ * @param rights the permissions, fixed for the life of the session
  */
 public record OpenSessionTransaction(
         String volume, byte[] mountId, byte[] certificate, int leaseTermMs, SessionRights rights)

@@ -9,11 +9,17 @@ import org.keelfs.schema.Tables;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Allows rows of the newest format, for good. */
+/**
+ * Upgrades the metadata to the newest format, which allows rows of that format. This cannot be
+ * undone.
+ */
 public record RaiseFormatTransaction() implements Transaction<Boolean> {
     private static final Logger LOG = LoggerFactory.getLogger(RaiseFormatTransaction.class);
 
-    /** Submits the command if it is due, and all members read the newest format. */
+    /**
+     * Submits the upgrade if the format is not yet the newest, and all metadata servers can read
+     * the newest.
+     */
     public static void submitIfDue(MetadataLog log, MetadataGroup group) {
         if (!log.read(MetadataFormat::isNewest)
                 && group.status().stream()

@@ -5,9 +5,9 @@ import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.Transaction;
 import org.keelfs.schema.Tables;
 
-/** Reserves a range of epochs, and answers the first one. */
+/** Reserves a range of epoch numbers. The result is the first one. */
 public record ReserveEpochsTransaction() implements Transaction<Long> {
-    /** Epochs whose ranges are synced into this log before their first use. */
+    /** Returns an epoch allocator that syncs each range to this log before its first use. */
     public static Epochs epochsOf(MetadataLog log) {
         return new Epochs(() -> log.submitSynced(new ReserveEpochsTransaction()).join());
     }

@@ -22,7 +22,7 @@ public record RevokeTransaction(String name, long nowMs)
             throw new FsException(
                     Errno.ENOSPC, MessageLimits.REVOCATIONS_MAX + " names are revoked already");
         }
-        // After the clock was set back, an older revocation of the name may reach further.
+        // If the clock was set back, an earlier revocation of the name may extend to a later time.
         long untilMs =
                 tables.revocations().stream()
                         .filter(row -> row.name().equals(name))

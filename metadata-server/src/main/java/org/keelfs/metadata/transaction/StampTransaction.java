@@ -7,10 +7,11 @@ import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.Tables;
 
 /**
- * Stamps an inode before a session locks it ({@link Suspensions}). Answers whether the inode
- * exists.
+ * Records the latest suspension epoch on an inode before a session locks it, so that a suspended
+ * session can detect the conflict when it resumes ({@link Suspensions}). The result is whether the
+ * inode exists.
  *
- * @param exclusive whether the lock conflicts with shared locks too
+ * @param exclusive whether the lock also conflicts with shared locks
  */
 public record StampTransaction(InodeId inode, boolean exclusive) implements Transaction<Boolean> {
     @Override

@@ -31,16 +31,19 @@ import org.keelfs.wire.CommandCodec;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
 
 /**
- * A batch of namespace commands of one session. Each is applied exactly once: one write stores its
- * answer and its effect, and a repeated sequence number gets the stored answer. The batches of a
- * session may come in any order. Refused with ESTALE when the session is not open.
+ * Applies a batch of namespace commands from one session. A mount resends a batch whose reply it
+ * has not received, yet each command must take effect exactly once. Its reply is therefore stored
+ * in the same write as its effect, and a repeated sequence number gets the stored reply. The
+ * batches of a session may arrive in any order. Fails with ESTALE if the session is not open.
  *
- * @param session that submits
- * @param firstSequence of the first command, from 1
+ * @param session the submitting session
+ * @param firstSequence sequence number of the first command, starting from 1
  * @param commands up to {@link CommandQueue#BATCH_COMMANDS_MAX}
- * @param acknowledgedSequence the client has all answers up to here, so they are deleted
- * @param stamp for the audit log, which gets the commands in the same write
- * @param dropped in a {@link Replay}: the earlier commands of the batch that have failed. Else null
+ * @param acknowledgedSequence the client has received all replies up to this number, so they can be
+ *     deleted
+ * @param stamp for the audit log, which records the commands in the same write
+ * @param dropped in a {@link Replay}, the earlier commands of the batch that have failed; otherwise
+ *     null
  */
 public record SubmitTransaction(
         SessionId session,
@@ -52,14 +55,14 @@ public record SubmitTransaction(
         @Nullable List<IssuedCommand> dropped)
         implements Transaction<List<CommandResult>> {
     /**
-     * Answers that one record deletes. A command that waited for long can keep a great many. Each
-     * record deletes more than it adds.
+     * The most stored replies that one record deletes. Very many can accumulate while one command
+     * waits for a long time. The limit lets each record delete more than it adds.
      */
     private static final int FORGOTTEN_MAX = 4 * CommandQueue.BATCH_COMMANDS_MAX;
 
     /**
-     * Rows that one record reads and writes, bytes. A short command may touch long rows: each new
-     * directory inherits up to 128 kB of access control lists.
+     * Limit on the rows that one record reads and writes, in bytes. A short command may touch long
+     * rows: each new directory inherits up to 128 kB of access control lists.
      */
     private static final int RECORD_BYTES = 4 << 20;
 
@@ -67,7 +70,7 @@ public record SubmitTransaction(
         commands = List.copyOf(commands);
     }
 
-    /** A batch that nobody watches. */
+    /** Creates a batch without an observer. */
     public SubmitTransaction(
             SessionId session,
             long firstSequence,
@@ -88,7 +91,8 @@ public record SubmitTransaction(
     public CompletableFuture<Submitted<List<CommandResult>>> submitTo(MetadataLog log) {
         var results = new ArrayList<CommandResult>();
         CompletableFuture<Submitted<List<CommandResult>>> last = log.submit(this);
-        // A loop: one stage for each of a thousand records could overflow the stack.
+        // Use a loop, because chaining one future stage for each of a thousand records could
+        // overflow the stack.
         while (last.state() == Future.State.SUCCESS) {
             Submitted<List<CommandResult>> done = last.resultNow();
             results.addAll(done.result());
@@ -118,13 +122,18 @@ public record SubmitTransaction(
                 .toList();
     }
 
-    /** The sequence number up to which the next record deletes the answers of a session. */
+    /**
+     * Returns the sequence number up to which the next record deletes the session's stored replies.
+     */
     public static long acknowledged(SessionRow row, long claimed) {
         return Math.clamp(
                 claimed, row.acknowledgedSequence(), row.acknowledgedSequence() + FORGOTTEN_MAX);
     }
 
-    /** Answers in the order of the commands, without leases. A full record ends the list early. */
+    /**
+     * Returns the results in the order of the commands, without leases. The list ends early if the
+     * record reaches its size limit.
+     */
     @Override
     public List<CommandResult> apply(Tables tables) {
         SessionRow row = tables.session(session);

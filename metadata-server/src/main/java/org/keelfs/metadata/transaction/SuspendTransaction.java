@@ -15,7 +15,7 @@ import org.keelfs.wire.MessageLimits;
  * opened too recently to pin them itself. No lease is broken before this record is durable, so
  * these provisional pins precede any removal. The mount releases them when it resumes.
  *
- * @param maybeOpen the most likely inodes first
+ * @param maybeOpen the inodes that may be open, the most likely first
  */
 public record SuspendTransaction(SessionId session, long epoch, long nowMs, List<InodeId> maybeOpen)
         implements Transaction<Long> {

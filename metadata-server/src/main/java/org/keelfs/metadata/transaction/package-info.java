@@ -1,6 +1,6 @@
 /**
- * Changes of the tables that belong to no single feature: sessions, chunks and nodes. Each one
- * applies all or nothing.
+ * Transactions on the metadata tables that belong to no single feature: those on sessions, chunks
+ * and nodes. Each one is applied atomically.
  */
 @NullMarked
 package org.keelfs.metadata.transaction;

@@ -13,8 +13,8 @@ import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.wire.proto.VolumesProto.VolumeRemoveRequest;
 
 /**
- * Removes a volume from all lists, and frees its name. {@link VolumeRemovals} deletes its files
- * afterwards. Answers the number of invitations that end.
+ * Removes a volume from all lists and frees its name. {@link VolumeRemovals} deletes its files
+ * afterwards. The result is the number of invitations that are cancelled.
  *
  * @param nowMs milliseconds since 1970
  */
@@ -38,7 +38,7 @@ record RemoveVolumeTransaction(VolumeRemoveRequest request, PeerIdentity caller,
         RemovedVolumeTables removed = tables.removedVolumes();
         removed.begin(volume);
         if (volume.isPrivate()) {
-            return 0; // No host had a right in this volume.
+            return 0; // No host had permissions in this volume.
         }
         removed.putRemovedMs(volume.name(), Math.max(nowMs, removed.removedMs(volume.name())));
         return VolumeRows.endInvitations(

@@ -9,8 +9,9 @@ import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.proto.VolumesProto.VolumePasswdRequest;
 
 /**
- * Replaces the keyring of an ordinary volume, unless another call has replaced it first. Answers
- * the number of invitations that end.
+ * Changes the password of an ordinary volume by replacing its keyring, unless another request has
+ * replaced it first. The result is the number of invitations that are cancelled because they carry
+ * the old password.
  */
 record ReplaceKeyringTransaction(VolumePasswdRequest request) implements Transaction<Integer> {
     @Override

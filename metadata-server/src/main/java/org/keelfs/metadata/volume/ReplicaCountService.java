@@ -20,11 +20,11 @@ import org.keelfs.wire.proto.VolumesProto.VolumeChangeReply;
 import org.keelfs.wire.proto.VolumesProto.VolumeSetRequest;
 
 /**
- * Answers {@code volume set --replicas}. New chunks follow at once, and the healer changes the
- * others. Confined to the service's executor.
+ * Serves {@code volume set --replicas}. New chunks get the new number of replicas at once, and the
+ * healer adjusts the existing ones. Confined to the service's executor.
  */
 public record ReplicaCountService(ServiceContext context, NodeTable nodes, LogMarks marks) {
-    /** Adds the call that this service answers. */
+    /** Registers the request that this service handles. */
     public void addTo(RpcRoutes routes) {
         CallAnswers.route(routes, Rpcs.VOLUME_SET, (_, request) -> set(request));
     }

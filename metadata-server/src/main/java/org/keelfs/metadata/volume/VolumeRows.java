@@ -10,14 +10,17 @@ import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.proto.MetadataProto.InviteRequest;
 
-/** Steps that the commands of this package share. Stateless. */
+/** Helpers that the transactions of this package share. Stateless. */
 final class VolumeRows {
-    /** An invitation without a volume may carry the password of this volume. */
+    /** An invitation that names no volume may carry the password of the volume with this name. */
     private static final String MAIN = "main";
 
     private VolumeRows() {}
 
-    /** The volume with this id and name. ENOENT also while it is being removed. */
+    /**
+     * Returns the volume with this id and name. Throws ENOENT if it does not exist or is being
+     * removed.
+     */
     static VolumeRow named(Tables tables, int id, String name) {
         VolumeRow volume = tables.volume(id);
         if (volume == null

@@ -23,13 +23,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Answers {@code volume passwd} and {@code volume remove}, and finishes the removals. The tables
- * have all of their state, so the next leader continues them. Confined to the service's executor.
+ * Serves {@code volume passwd} and {@code volume remove}, and deletes the contents of removed
+ * volumes in small background steps. The progress of a removal is kept in the tables, so the next
+ * leader continues it. Confined to the service's executor.
  */
 public final class VolumeService {
     private static final Logger LOG = LoggerFactory.getLogger(VolumeService.class);
 
-    /** Names and chunks of one step: some milliseconds of work, 2,500 files a second. */
+    /**
+     * Directory entries and chunks deleted per step. That is a few milliseconds of work, and
+     * amounts to 2,500 files a second.
+     */
     private static final int ROWS_MAX = 256;
 
     private final MetadataLog log;
@@ -38,12 +42,12 @@ public final class VolumeService {
     private final Sessions sessions;
     private final LeaseDriver leases;
 
-    /** The removals take turns. */
+    /** The volume of the previous step, so that removals proceed round-robin. */
     private int lastVolume;
 
     private final SteppedJob job;
 
-    /** One step of a removal. Answers whether the removal is over. */
+    /** One step of a removal. The result is whether the removal is complete. */
     private record VolumeStepTransaction(int volume) implements Transaction<Boolean> {
         @Override
         public Boolean apply(Tables tables) {
@@ -60,7 +64,7 @@ public final class VolumeService {
         this.leases = leases;
     }
 
-    /** Adds the calls that this service answers. */
+    /** Registers the requests that this service handles. */
     public void addTo(RpcRoutes routes) {
         routes.add(
                 Rpcs.VOLUME_PASSWD,
@@ -80,8 +84,8 @@ public final class VolumeService {
     }
 
     /**
-     * A refusal waits for a sync too: it tells a caller who repeats a removal that the removal is
-     * done.
+     * Submits a transaction, and replies after a log sync. An error waits for the sync too, because
+     * it tells a caller who retries a removal that the removal has happened.
      */
     private void answer(RpcRequest rpc, Transaction<Integer> command, String done) {
         var applied =

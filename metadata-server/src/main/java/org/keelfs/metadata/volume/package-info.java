@@ -1,4 +1,4 @@
-/** Changes the password of a volume, and removes volumes. */
+/** Administrative changes to a volume: its password, its number of replicas, and its removal. */
 @NullMarked
 package org.keelfs.metadata.volume;
 

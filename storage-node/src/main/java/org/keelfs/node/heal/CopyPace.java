@@ -1,13 +1,14 @@
 package org.keelfs.node.heal;
 
 /**
- * Keeps all copies that come to this node together within a number of bytes per second, and lets
- * the requests of programs pass.
+ * Limits the combined rate of all copies to this node, and slows them further under load so that
+ * application requests get through.
  */
 final class CopyPace {
     /**
-     * Pause after a piece, as a multiple of the piece's time. A piece takes long when requests wait
-     * at its source, on the network or here. The pause of a quick piece is within the limit.
+     * Pause after a piece, as a multiple of the time that the piece took. A piece is slow when
+     * requests are queued at its source, on the network or on this node. After a fast piece, the
+     * pause is shorter than what the rate limit demands anyway.
      */
     private static final int PAUSE = 4;
 
@@ -19,9 +20,10 @@ final class CopyPace {
     }
 
     /**
-     * Counts copied bytes. Returns how many nanoseconds their copy has to wait before it goes on.
+     * Accounts for copied bytes, and returns how many nanoseconds the copy must wait before it
+     * continues.
      *
-     * @param beganNs when these bytes were asked for
+     * @param beganNs when these bytes were requested
      */
     synchronized long onCopied(long bytes, long bytesPerSecond, long beganNs, long nowNs) {
         long freeNs = dueNs - nowNs > 0 ? dueNs : nowNs;

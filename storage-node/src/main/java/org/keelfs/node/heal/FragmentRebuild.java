@@ -29,7 +29,10 @@ import org.keelfs.wire.proto.RebuildProto.RebuildRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Writes one fragment at this node, as a packer would. Used by one thread at a time. */
+/**
+ * Rebuilds one fragment of an erasure-coded chunk (pack) on this node, writing it just as the
+ * pack's creator would have. Used by one thread at a time.
+ */
 final class FragmentRebuild {
     private static final Logger LOG = LoggerFactory.getLogger(FragmentRebuild.class);
 
@@ -46,14 +49,16 @@ final class FragmentRebuild {
     }
 
     /**
-     * Makes the new id known. Otherwise the deletion of a younger chunk would raise the floor above
-     * its epoch while the order waits (R11). Never waits.
+     * Registers the new id with the store. Otherwise the deletion of a newer chunk could raise the
+     * node's floor above the fragment's epoch while the request is queued (R11). Never blocks.
      */
     void announce() {
         var _ = ask(new RegisterRequest.Promise(id, order.getEpoch(), null));
     }
 
-    /** Answers when the fragment is durable, or has failed. */
+    /**
+     * Rebuilds the fragment, and returns the reply once it is durable or the rebuild has failed.
+     */
     RebuildReply run(FragmentSources sources) {
         var reply = RebuildReply.newBuilder();
         try {
@@ -99,7 +104,10 @@ final class FragmentRebuild {
         return digest.digest();
     }
 
-    /** Only a complete and right fragment gets a label: fsck trusts labels after a restore. */
+    /**
+     * Writes the label. Only a complete and correct fragment gets one, because fsck trusts labels
+     * after a restore.
+     */
     private void writeLabel(FragmentSources sources) throws InterruptedException {
         var run = new SectorRun(0, Stripes.LABEL_SECTORS);
         PayloadBuffer label = sources.allocate(run);

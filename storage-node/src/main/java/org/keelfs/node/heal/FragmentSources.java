@@ -41,15 +41,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Gives the rows of one fragment from the nodes of its pack: as a copy, or decoded from k other
- * fragments. It needs no key. Confined to one thread.
+ * Fetches the contents of one fragment from the nodes of its erasure-coded chunk (pack), either as
+ * a direct copy or decoded from k other fragments. This needs no encryption key. Confined to one
+ * thread.
  */
 final class FragmentSources {
     private static final Logger LOG = LoggerFactory.getLogger(FragmentSources.class);
 
     private static final long MEMORY_TIMEOUT_MS = 10_000;
 
-    /** Sectors of all sources of one piece: 1 MiB. */
+    /** Sectors read for one piece, over all sources: 1 MiB. */
     private static final int PIECE_SECTORS = 256;
 
     private final RebuildRequest order;
@@ -59,13 +60,13 @@ final class FragmentSources {
     private final CopyPace pace;
     private final Runnable onProgress;
 
-    /** Indexes of the fragments that may still answer, the best one first. */
+    /** Indexes of the fragments that may still be readable, best first. */
     private final List<Integer> usable = new ArrayList<>();
 
     private final Set<Integer> bad = new TreeSet<>();
     private long unpacedBytes;
 
-    /** {@link ReplicaCalls#ask}. */
+    /** Reads from a source; see {@link ReplicaCalls#ask}. */
     interface SourceCalls {
         boolean ask(NodeId node, RegisterRequest.Read request, Predicate<RegisterReply> take)
                 throws InterruptedException, ExecutionException;
@@ -91,7 +92,8 @@ final class FragmentSources {
                 Errno.EINVAL,
                 "the order does not fit its pack");
         IntStream.range(0, count).filter(i -> order.getSources(i).getAlive()).forEach(usable::add);
-        // Each attempt has another order. So the load spreads, and no bad source is always used.
+        // Each attempt uses a different order, so that the load is spread and a bad source is not
+        // used every time.
         Collections.shuffle(usable, new SplittableRandom(order.getId()));
         usable.sort(
                 Comparator.comparing((Integer i) -> order.getBadList().contains(i))
@@ -107,7 +109,7 @@ final class FragmentSources {
         return bad;
     }
 
-    /** All sectors behind the label, in pieces that bound the memory. */
+    /** Returns all sectors after the label, split into pieces to bound memory use. */
     List<SectorRun> pieces() {
         int end = pack.form().stripes().fragmentSectors();
         int step = PIECE_SECTORS / pack.form().code().data();
@@ -202,7 +204,10 @@ final class FragmentSources {
         return true;
     }
 
-    /** Returns whether the source has given all sectors. The position of the buffer stays. */
+    /**
+     * Reads sectors from a source, and returns whether it supplied all of them. The buffer's
+     * position is unchanged.
+     */
     private boolean read(int source, SectorRun run, ByteBuffer into) throws InterruptedException {
         Fragment fragment = pack.fragments().get(source);
         try {
@@ -210,7 +215,7 @@ final class FragmentSources {
             return calls.ask(fragment.node(), request, reply -> take(source, reply, run, into));
         } catch (ExecutionException | RpcException e) {
             LOG.info("The fragment {} cannot be read: {}", fragment.id(), e.getMessage());
-            usable.remove(Integer.valueOf(source)); // Each further request could take as long.
+            usable.remove(Integer.valueOf(source)); // Further requests could be as slow.
             return false;
         }
     }

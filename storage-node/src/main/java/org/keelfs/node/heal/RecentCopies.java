@@ -8,15 +8,18 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongPredicate;
 
 /**
- * The chunks and fragments that this node has lately been ordered to copy. A move that does not
- * finish leaves its copy behind. So the node reports these ids long before its next full report.
+ * Tracks the chunks and fragments that this node was recently told to copy. An unfinished move
+ * leaves an orphaned copy, so the node reports these ids long before its next full chunk report.
  * Thread-safe.
  */
 public final class RecentCopies {
-    /** The server has given up an order by then. */
+    /** After this time, the server has given up on a copy request. */
     private static final long AGE_NS = TimeUnit.MINUTES.toNanos(10);
 
-    /** Only tiny chunks come faster. The oldest then wait for the full report. */
+    /**
+     * Only tiny chunks arrive fast enough to exceed this limit. The oldest ids then wait for the
+     * full report.
+     */
     private static final int IDS_MAX = 16_384;
 
     private final SequencedMap<Long, Long> orderedNs = new LinkedHashMap<>();
@@ -30,7 +33,7 @@ public final class RecentCopies {
         this.isHeld = isHeld;
     }
 
-    /** An order has come. */
+    /** Records a request to copy this chunk or fragment. */
     public synchronized void add(long id, long nowNs) {
         orderedNs.putLast(id, nowNs);
         if (orderedNs.size() > IDS_MAX) {
@@ -38,7 +41,10 @@ public final class RecentCopies {
         }
     }
 
-    /** Removes and returns at most {@code limit} held ids whose move is over. */
+    /**
+     * Removes at most {@code limit} ids whose move must be over by now, and returns those that the
+     * store holds.
+     */
     public List<Long> takeDue(int limit, long nowNs) {
         return takeOld(limit, nowNs).stream().filter(isHeld::test).toList();
     }

@@ -42,8 +42,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Copies the sectors of one chunk from other replicas to this node: for a new replica, a catch-up
- * or a repair. Used by one thread, for one order.
+ * Copies the sectors of one chunk from other replicas to this node, to create a new replica, to
+ * catch up on missed writes, or to repair damage. Applications may keep writing, so it compares
+ * sector timestamps and copies the differences in several passes, until the remainder is small
+ * enough for a seal. An instance serves one request on one thread.
  */
 final class ReplicaCopy {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaCopy.class);
@@ -51,25 +53,39 @@ final class ReplicaCopy {
     /** Sectors of one request: half of the largest frame. */
     private static final int STEP_SECTORS = 128;
 
-    /** Sectors between two parts that one request brings along. They cost less than a request. */
+    /**
+     * A gap of up to this many sectors between two needed runs is fetched with them, because that
+     * costs less than another request.
+     */
     private static final int GAP_SECTORS = 16;
 
     /** The copy is repeated while more sectors than this have changed. The seal moves the rest. */
     private static final int REST_SECTORS = 256;
 
-    /** Epoch of the copy's requests. They promise nothing, and a new epoch does not end them. */
+    /**
+     * Epoch of the copy's requests. They involve no promise, and a new epoch does not invalidate
+     * them.
+     */
     private static final long ANY_EPOCH = 0;
 
-    /** Programs may write as fast as this node copies. */
+    /**
+     * The number of passes is limited, because applications may write as fast as this node copies.
+     */
     private static final int PASSES_MAX = 4;
 
-    /** A longer rest may go into a seal too, if a pass has moved as much in this time. */
+    /**
+     * A larger remainder may also be left to the seal, if the last pass moved as much within this
+     * time.
+     */
     private static final long REST_NS = 1_500_000_000L;
 
-    /** Holes of one record. */
+    /** Maximum number of holes per log record. */
     private static final int HOLES_MAX = 1_024;
 
-    /** Sectors of one STAMPS for a chunk that may be small. Many such orders run at a time. */
+    /**
+     * Sectors per STAMPS request for a chunk that may be small. This is limited because many such
+     * copies run concurrently.
+     */
     private static final int SMALL_STAMPS_SECTORS = 2_048;
 
     private final SectorStore store;
@@ -86,7 +102,7 @@ final class ReplicaCopy {
     private long bytes;
     private boolean scrubbed;
 
-    /** Time of the pauses of this pass. */
+    /** Total time spent pausing in this pass. */
     private long pausedNs;
 
     ReplicaCopy(
@@ -110,9 +126,9 @@ final class ReplicaCopy {
     }
 
     /**
-     * Copies the chunk, unless this node has a replica of its own.
+     * Copies the chunk, unless this node already has a replica of its own.
      *
-     * @return false if the order is for a small chunk, and this one is large
+     * @return false if the request was for a small chunk, but this one is large
      */
     boolean run() throws InterruptedException {
         boolean isMember;
@@ -135,7 +151,10 @@ final class ReplicaCopy {
         return true;
     }
 
-    /** Reads what this member has missed. All that it has got stays, also after a failure. */
+    /**
+     * Fetches the writes that this replica has missed. Whatever it has fetched is kept, even after
+     * a failure.
+     */
     CatchUpResult catchUp() throws InterruptedException {
         FsException.require(store.hasSpace(0), Errno.ENOSPC, "no space on the disk");
         var question = new RegisterRequest.Stamps(chunk, order.getEpoch(), whole);
@@ -174,7 +193,10 @@ final class ReplicaCopy {
         }
     }
 
-    /** Each source has to answer: one alone could lie. Returns false if the epoch is over. */
+    /**
+     * Collects the sector timestamps from the sources. Every source must reply, because a single
+     * one could lie. Returns false if the epoch is over.
+     */
     private boolean askSources(RegisterRequest question, ReplicaPull pull)
             throws InterruptedException {
         for (Replica source : order.getReplicasList()) {
@@ -191,7 +213,7 @@ final class ReplicaCopy {
         return true;
     }
 
-    /** Returns false if the epoch is over. */
+    /** Fetches and stores the missing runs. Returns false if the epoch is over. */
     private boolean pull(ReplicaPull pull, List<StampRun> missing) throws InterruptedException {
         List<ValueRun> holes =
                 missing.stream()
@@ -219,7 +241,10 @@ final class ReplicaCopy {
         return open;
     }
 
-    /** A seal brings the sectors that no source can read. */
+    /**
+     * Stores the sectors of a reply, and returns false if the epoch is over. Sectors that no source
+     * can read are left to a seal.
+     */
     private boolean takePulled(ReplicaPull pull, RegisterReply reply) throws InterruptedException {
         return reply instanceof RegisterReply.Values(var values)
                 ? put(
@@ -228,7 +253,7 @@ final class ReplicaCopy {
                 : !(reply instanceof RegisterReply.Stale);
     }
 
-    /** Repairs damaged sectors, and tells which are left. */
+    /** Repairs damaged sectors, and records in the reply which ones remain damaged. */
     void repairSectors(MoveChunkReply.Builder reply) throws InterruptedException {
         List<SectorRun> before;
         List<SectorRun> left = damaged();
@@ -254,7 +279,10 @@ final class ReplicaCopy {
         }
     }
 
-    /** If no replica has all of these sectors, each may be elsewhere. */
+    /**
+     * Repairs a run from one replica after another, because its good sectors may be spread over
+     * several.
+     */
     private void repairSectors(SectorRun run) throws InterruptedException {
         var fetch = new RegisterRequest.Fetch(chunk, ANY_EPOCH, run);
         int missing = run.count();
@@ -276,14 +304,15 @@ final class ReplicaCopy {
                                     : 0);
         } catch (FsException e) {
             LOG.debug("{} does not repair sectors of {}: {}", node, chunk, e.getMessage());
-            failed.add(node); // Each further request could take as long.
+            failed.add(node); // Further requests could be as slow.
             return 0;
         }
     }
 
     /**
-     * Reads the whole chunk first, because more sectors may be damaged. The source may be a node
-     * outside of the set, which deletes its replica when no member reports damage.
+     * Stores repaired sectors, but first scrubs the whole chunk, because more sectors may be
+     * damaged. The source may be a node outside the replica set, which deletes its replica once no
+     * member reports damage.
      */
     private int putRepaired(List<ValueRun> told) throws InterruptedException {
         var values = told.stream().filter(value -> !LostSector.isLost(value)).toList();
@@ -298,7 +327,8 @@ final class ReplicaCopy {
     }
 
     /**
-     * The replica with the latest seal. Null if no member knows the chunk: it was never written.
+     * Returns the replica with the latest seal, or null if no member knows the chunk because it was
+     * never written.
      */
     private @Nullable CopiedReplica findSource() throws InterruptedException {
         NodeId source = null;
@@ -320,7 +350,10 @@ final class ReplicaCopy {
         return source == null || best == null ? null : new CopiedReplica(source, best.stamps());
     }
 
-    /** A small order stops as soon as it has all timestamps, or knows that the chunk is large. */
+    /**
+     * Fetches a replica's sector timestamps. For a small-chunk request it stops as soon as it has
+     * all of them or knows that the chunk is large.
+     */
     private RegisterReply stampsOf(NodeId node) throws InterruptedException {
         int step = order.getSmall() ? SMALL_STAMPS_SECTORS : order.getSectors();
         var all = new StampMap();
@@ -448,10 +481,10 @@ final class ReplicaCopy {
     }
 
     /**
-     * The parts of a chunk that a copy asks for. A chunk that was written here and there, as a
-     * database does it, has thousands of short runs. A request for each would take minutes.
+     * Merges the needed runs into the ranges to request. A chunk with scattered writes, as from a
+     * database, has thousands of short runs, and one request for each would take minutes.
      *
-     * @param wanted ascending; holes need no request
+     * @param wanted in ascending order; holes need no request
      */
     static List<SectorRun> parts(List<StampRun> wanted) {
         var parts = new ArrayList<SectorRun>();
@@ -476,7 +509,10 @@ final class ReplicaCopy {
         return parts;
     }
 
-    /** Whether a chunk with these runs may move as one of many. A hole costs one record. */
+    /**
+     * Returns whether a chunk with these runs is small enough to be moved concurrently with many
+     * others. A hole counts as one sector, because it costs one record.
+     */
     static boolean isSmall(List<StampRun> stamps) {
         return stamps.stream().mapToInt(stamp -> stamp.hole() ? 1 : stamp.run().count()).sum()
                 <= MessageLimits.SMALL_CHUNK_SECTORS_MAX;
@@ -484,7 +520,7 @@ final class ReplicaCopy {
 
     private record CopiedReplica(NodeId node, List<StampRun> stamps) {}
 
-    /** An input of the register host that brings values. */
+    /** An operation of the replica's state machine that stores sector values. */
     private interface Input<T> {
         T take(ChunkId chunk, List<ValueRun> values, ReplicaEffects<Integer> out);
     }

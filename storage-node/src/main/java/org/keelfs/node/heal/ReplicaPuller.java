@@ -27,9 +27,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Brings a replica to this node on orders of the metadata server (R9). An order copies a chunk
- * while programs use it, repairs the damaged sectors of a member, lets a member catch up (R7), or
- * rebuilds a fragment of a pack. Thread-safe; the executor runs the orders.
+ * Executes the metadata server's requests to bring data to this node (R9). A request copies a chunk
+ * while applications are using it, repairs the damaged sectors of a replica, lets a replica catch
+ * up on missed writes (R7), or rebuilds a fragment of an erasure-coded chunk (pack). Thread-safe;
+ * the requests run on the executors.
  */
 public final class ReplicaPuller implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaPuller.class);
@@ -48,10 +49,10 @@ public final class ReplicaPuller implements AutoCloseable {
     private final CopyPace pace = new CopyPace(System.nanoTime());
 
     /**
-     * @param executor runs orders, which take seconds
-     * @param small runs the orders for small chunks, all at a time
-     * @param connect makes a client for the node of a replica
-     * @param onFatal called for bugs: the process has to halt
+     * @param executor runs the requests, which take seconds
+     * @param small runs the requests for small chunks, all concurrently
+     * @param connect creates a client for the node of a replica
+     * @param onFatal called for bugs, after which the process must halt
      */
     public ReplicaPuller(
             SectorStore store,
@@ -79,12 +80,12 @@ public final class ReplicaPuller implements AutoCloseable {
         this.onFatal = onFatal;
     }
 
-    /** What this node was ordered to copy. */
+    /** Returns the chunks and fragments that this node was recently told to copy. */
     public RecentCopies recent() {
         return recent;
     }
 
-    /** Takes an order. Never waits. */
+    /** Queues a request to copy, repair or catch up a replica. Never blocks. */
     public void onOrder(RpcRequest request) {
         var order = request.decode(MoveChunkRequest.parser());
         if (!order.getRepairSectors()) {
@@ -107,8 +108,8 @@ public final class ReplicaPuller implements AutoCloseable {
     }
 
     /**
-     * Takes an order to rebuild a fragment. It shares threads and rate limit with the copies. Never
-     * waits.
+     * Queues a request to rebuild a fragment. It shares its threads and rate limit with the copies.
+     * Never blocks.
      */
     public void onRebuild(RpcRequest request, BufferPool pool) {
         var order = request.decode(RebuildRequest.parser());

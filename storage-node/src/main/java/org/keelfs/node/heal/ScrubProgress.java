@@ -10,12 +10,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * How far the scrubber is. A small file keeps it over a restart. If the file is lost, the scrubber
- * reads everything again.
+ * The scrubber's progress, which a small file preserves across restarts. If the file is lost, the
+ * scrubber reads everything again.
  *
- * @param beganMs begin of the present or last round, milliseconds since 1970
- * @param endedMs end of the last complete round; 0: there was none
- * @param lastChunk all chunks up to this number were read in the present round; 0 between rounds
+ * @param beganMs start of the current or last round, in milliseconds since 1970
+ * @param endedMs end of the last complete round; 0 if there was none
+ * @param lastChunk all chunks up to this id have been read in the current round; 0 between rounds
  */
 record ScrubProgress(long beganMs, long endedMs, long lastChunk) {
     private static final Logger LOG = LoggerFactory.getLogger(ScrubProgress.class);
@@ -23,12 +23,15 @@ record ScrubProgress(long beganMs, long endedMs, long lastChunk) {
     static final ScrubProgress NONE = new ScrubProgress(0, 0, 0);
 
     /**
-     * The slowest rate. A small store is read in minutes, and then its disk has peace until the
+     * The minimum rate, at which a small store is read in minutes and its disk then rests until the
      * next round.
      */
     static final long BYTES_PER_SECOND_MIN = 4 << 20;
 
-    /** A late round gets this time for its rest, so that it does not overload the disk. */
+    /**
+     * An overdue round spreads its remaining work over this time, so that it does not overload the
+     * disk.
+     */
     private static final long LATE_MS = TimeUnit.DAYS.toMillis(1);
 
     /** Whether a round is under way. */
@@ -60,17 +63,17 @@ record ScrubProgress(long beganMs, long endedMs, long lastChunk) {
     }
 
     /**
-     * The rate at which the round ends in time.
+     * Returns the rate at which the round will finish on time.
      *
-     * @param leftBytes that are to be read in this round
-     * @param periodMs time of one round
+     * @param leftBytes bytes that remain to be read in this round
+     * @param periodMs duration of one round
      */
     long bytesPerSecond(long leftBytes, long periodMs, long nowMs) {
         long leftMs = Math.max(beganMs + periodMs - nowMs, LATE_MS);
         return Math.max(BYTES_PER_SECOND_MIN, leftBytes / TimeUnit.MILLISECONDS.toSeconds(leftMs));
     }
 
-    /** Reads the file. Without a good one a new round begins. */
+    /** Reads the file. If it is missing or invalid, a new round begins. */
     static ScrubProgress load(Path file) {
         try {
             String[] numbers = Files.readString(file).strip().split(" ", -1);

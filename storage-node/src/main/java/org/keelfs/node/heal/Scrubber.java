@@ -26,9 +26,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reads all stored sectors within some days, and marks those that the disk does not return as they
- * were written. The node answers them as damaged. The metadata server hears of their chunks, and
- * has them repaired from other replicas ({@link ReplicaPuller}). One thread of its own.
+ * Detects data corruption on the disk by reading all stored sectors once every few days, and marks
+ * those that do not read back as they were written. The node reports these as damaged when they are
+ * requested. The metadata server learns of their chunks, and has them repaired from other replicas
+ * ({@link ReplicaPuller}). It runs on a dedicated thread.
  */
 public final class Scrubber implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Scrubber.class);
@@ -36,7 +37,10 @@ public final class Scrubber implements AutoCloseable {
     /** Sectors read at a time. */
     private static final int SECTORS_MAX = 64;
 
-    /** Sectors that are looked up at a time. The index keeps no pages for so long a range. */
+    /**
+     * Sectors looked up at a time. The range is long enough that the index does not cache its
+     * pages.
+     */
     private static final int LISTED_SECTORS = 4 * RunWords.PAGE_SECTORS;
 
     /** Chunks listed at a time. */
@@ -45,13 +49,13 @@ public final class Scrubber implements AutoCloseable {
     private static final int CHUNK_SECTORS_MAX = 16_384;
     private static final long MEMORY_TIMEOUT_MS = 10_000;
 
-    /** The node is busy when it has just started. */
+    /** Delay before the first round, because the node is busy right after it starts. */
     private static final long START_PAUSE_NS = TimeUnit.SECONDS.toNanos(10);
 
-    /** Time between two looks at the clock while no round is due. */
+    /** Interval at which to check the clock while no round is due. */
     private static final long POLL_INTERVAL_MS = TimeUnit.HOURS.toMillis(1);
 
-    /** Time between two looks at the rate. The progress is saved then, too. */
+    /** Interval at which the rate is recalculated and the progress is saved. */
     private static final long PLAN_NS = TimeUnit.MINUTES.toNanos(5);
 
     private final ThrottledLog limited = new ThrottledLog(LOG::warn);
@@ -66,7 +70,7 @@ public final class Scrubber implements AutoCloseable {
 
     private volatile ScrubProgress progress;
 
-    /** 0: without pauses. */
+    /** The current rate limit, or 0 to read without pauses. */
     private long bytesPerSecond;
 
     private long plannedNs;
@@ -122,8 +126,8 @@ public final class Scrubber implements AutoCloseable {
     }
 
     /**
-     * Reads all chunks once, or those that are left of a round that was cut short. Returns the
-     * number of damaged sectors.
+     * Reads all chunks once, or the remaining ones of an interrupted round. Returns the number of
+     * damaged sectors.
      */
     public long scrubAll() throws InterruptedException {
         progress = progress.begun(System.currentTimeMillis());
@@ -137,7 +141,7 @@ public final class Scrubber implements AutoCloseable {
                 });
         long left = ahead.getCount();
         plan(1);
-        // Newer chunks wait for the next round. They may come faster than they are read.
+        // Newer chunks wait for the next round, because they may arrive faster than they are read.
         while (progress.lastChunk() < ahead.getMax()) {
             long[] page = index.chunksFrom(progress.lastChunk() + 1, PAGE);
             if (page.length == 0) {
@@ -158,9 +162,9 @@ public final class Scrubber implements AutoCloseable {
     }
 
     /**
-     * Sets the rate from the stored bytes and the time that is left.
+     * Sets the rate from the stored bytes and the remaining time.
      *
-     * @param share of the chunks that are to be read in this round
+     * @param share fraction of the chunks that remains to be read in this round
      */
     private void plan(double share) {
         if (periodMs > 0) {
@@ -203,7 +207,8 @@ public final class Scrubber implements AutoCloseable {
     }
 
     /**
-     * The sectors that a chunk shares with its next older relative. The round has read them there.
+     * Returns the sectors that a chunk shares with the next older chunk of its family. This round
+     * has already read them as part of that chunk.
      */
     private BitSet scrubbedBefore(long chunk) {
         var families = index.families();

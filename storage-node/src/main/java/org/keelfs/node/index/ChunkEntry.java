@@ -15,7 +15,8 @@ import org.keelfs.register.PackName;
 import org.keelfs.register.ReplicaState;
 
 /**
- * One chunk in the index. Guarded by the lock of its stripe. Stored as (big endian):
+ * The index entry of one chunk: its replica state, and the log locations of its sectors. Guarded by
+ * the lock of its stripe. Stored as (big endian):
  *
  * <pre>
  * 1 version 3 | 1 status | 8 promised | 8 sealed | 16 digest | 8 position
@@ -29,16 +30,19 @@ final class ChunkEntry {
     private static final byte VERSION = 3;
     private static final int WORDS = RunWords.WORDS;
 
-    /** The sectors of any chunk. */
+    /** A range that covers all sectors of any chunk. */
     static final SectorRun ALL = new SectorRun(0, Integer.MAX_VALUE);
 
-    /** Bytes of an entry besides its words: about 400 are used, and the collector needs room. */
+    /**
+     * Heap bytes charged for an entry in addition to its runs. About 400 are used, and the rest is
+     * headroom for the garbage collector.
+     */
     private static final int OVERHEAD_BYTES = 512;
 
     final long chunk;
     @Nullable ReplicaState state;
 
-    /** Of a tombstone whose chunk is packed. */
+    /** For a tombstone, the erasure-coded chunk (pack) that has replaced this chunk, if any. */
     @Nullable PackName pack;
 
     /** Position of the last applied record. Replay skips older ones. */
@@ -51,9 +55,10 @@ final class ChunkEntry {
     private final IndexFile file;
 
     /**
-     * The family of a chunk.
+     * The family of a chunk, that is, the chunk and its copies that share stored sectors.
      *
-     * @param unmergedAt position of the last record with bytes that a relative may have too, or 0
+     * @param unmergedAt position of the last record with data that another family member may have
+     *     too, or 0
      */
     private record Lineage(long family, long unmergedAt) {}
 
@@ -95,9 +100,10 @@ final class ChunkEntry {
     }
 
     /**
-     * The family after the next record. It changes only while the chunk has no sectors.
+     * Returns the family that the chunk has once this record is applied. The family changes only
+     * while the chunk has no sectors.
      *
-     * @param told by the metadata server, or 0
+     * @param told the family given by the metadata server, or 0
      */
     long familyAfter(LogRecord record, long told) {
         return switch (record.kind()) {
@@ -107,7 +113,10 @@ final class ChunkEntry {
         };
     }
 
-    /** Whether the next record puts bytes in place that were not first written with it. */
+    /**
+     * Returns whether this record installs data that was originally written earlier, as opposed to
+     * a fresh write.
+     */
     boolean getsOldBytes(LogRecord record) {
         if (record.kind() == LogRecord.Kind.INSTALL) {
             return record.sectorCount() > 0 || !staged.isEmpty();
@@ -241,7 +250,7 @@ final class ChunkEntry {
         }
     }
 
-    /** Applies a MOVE of the family. */
+    /** Applies a MOVE record of the family, which gives sectors a new log location. */
     void relocate(LogRecord move, LiveBytes live) {
         boolean moved = false;
         for (int i = 0; i < move.runCount(); i++) {
@@ -272,7 +281,8 @@ final class ChunkEntry {
     }
 
     /**
-     * Runs, in place and staged, whose bytes are in this segment: at least those of these pages.
+     * Returns the runs, both in place and staged, whose data is in this segment. The result
+     * includes at least those in the given pages.
      */
     long[] runsIn(int segment, long pages) {
         var out = new WordList();
@@ -293,7 +303,10 @@ final class ChunkEntry {
         forEachMap(PagedRuns::unload);
     }
 
-    /** The entry and its changed pages, for one batch. The entry is clean afterwards. */
+    /**
+     * Returns the entry and its changed pages, to be written in one batch, and marks the entry
+     * clean.
+     */
     List<IndexFile.EntryUpdate> takeChanges() {
         var changes = new ArrayList<>(droppedPages);
         droppedPages.clear();

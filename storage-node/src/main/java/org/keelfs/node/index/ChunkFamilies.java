@@ -25,11 +25,12 @@ import org.keelfs.node.store.RunWords;
 import org.keelfs.register.ReplicaState;
 
 /**
- * The part of {@link ChunkIndex} that lets a chunk and its copies share stored sectors (decision
- * 0126). Each member has all its runs in its own entry, so reads and writes know nothing of
- * families. The list of copies is in memory only: the entries give it at each start.
+ * The part of {@link ChunkIndex} that lets a chunk and its copy-on-write copies, together called a
+ * family, share stored sectors (decision 0126). Each member has all its runs in its own entry, so
+ * reads and writes need not know about families. The list of copies is kept only in memory, and is
+ * rebuilt from the entries at each start.
  *
- * <p>Any thread. The order of locks is: the family, then the stripes by their numbers.
+ * <p>Thread-safe. The lock order is the family first, then the stripes in order of their numbers.
  */
 public final class ChunkFamilies implements FamilyIndex {
     /** Enough locks that a first write seldom waits for the compaction of another family. */
@@ -65,9 +66,9 @@ public final class ChunkFamilies implements FamilyIndex {
     }
 
     /**
-     * A record has changed an entry.
+     * Updates the family bookkeeping after a record has changed an entry.
      *
-     * @param oldBytes whether the record brought bytes that a relative may have too
+     * @param oldBytes whether the record brought data that another family member may have too
      */
     void onApplied(ChunkEntry entry, long familyBefore, boolean oldBytes) {
         long family = entry.family();
@@ -89,7 +90,7 @@ public final class ChunkFamilies implements FamilyIndex {
 
     /**
      * Runs an action under the locks that {@link #share} needs. The origin's sectors stay live
-     * meanwhile.
+     * while it runs.
      */
     public <T> T withLocks(ChunkId origin, ChunkId copy, Supplier<T> action) {
         boolean ordered =
@@ -194,7 +195,10 @@ public final class ChunkFamilies implements FamilyIndex {
                 true);
     }
 
-    /** Asks the set for no size: the set may change while the stream runs. */
+    /**
+     * Streams the chunk ids without querying the size of the set, because the set may change while
+     * the stream runs.
+     */
     private static LongStream ids(NavigableSet<Relative> relatives) {
         return StreamSupport.stream(
                         Spliterators.spliteratorUnknownSize(
@@ -227,9 +231,12 @@ public final class ChunkFamilies implements FamilyIndex {
         }
     }
 
-    /* A member may get a later record before this one, and its entry may reach the disk in between.
-     * So replay applies a MOVE whatever the entry's position is. That is harmless: a MOVE changes
-     * only sectors at its old locations, and no later record gives these to a chunk. */
+    /*
+     * A member may get a later record before this one is applied to it, and its entry may reach
+     * the disk in between. Replay therefore applies a MOVE regardless of the entry's position.
+     * That is harmless, because a MOVE changes only sectors at its old locations, and no later
+     * record assigns those locations to a chunk.
+     */
     @Override
     public void relocate(long chunk, LogRecord move) {
         var stripe = index.stripe(chunk);

@@ -35,13 +35,13 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The state of every chunk on this node, and the locations of its sectors in the log. {@link
- * org.keelfs.register.ReplicaRegister} works on this table. Recently used chunks are in memory, up
- * to a limit of bytes. RocksDB has all chunks as of the last checkpoint, and the log has the
- * changes since.
+ * org.keelfs.register.ReplicaRegister} works on this table. Recently used chunks are cached in
+ * memory, up to a limit in bytes. RocksDB has all chunks as of the last checkpoint, and the log has
+ * the changes since then.
  *
- * <p>Chunks are spread over stripes. Everything that concerns a chunk happens under the {@link
- * #lock} of its stripe. An append and its effect on the index are one step, so each chunk's records
- * are applied in log order.
+ * <p>Chunks are spread over lock stripes, and every operation on a chunk happens under the {@link
+ * #lock} of its stripe. Appending a record and applying it to the index are one step, so each
+ * chunk's records are applied in log order.
  */
 public final class ChunkIndex implements SectorIndex, ReplicaTable {
     private static final Logger LOG = LoggerFactory.getLogger(ChunkIndex.class);
@@ -60,10 +60,10 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
     /** 2^64 divided by the golden ratio, for multiplicative hashing (Knuth, TAOCP 3, 6.4). */
     private static final long GOLDEN_RATIO = 0x9E3779B97F4A7C15L;
 
-    /** Chunks of one step of a walk through all of them. */
+    /** Number of chunks fetched at a time when iterating over all of them. */
     private static final int PAGE = 4_096;
 
-    /** The runs of a longer record count for the budget until it is durable. */
+    /** A record with more runs than this is charged to the memory budget until it is durable. */
     private static final int UNCOUNTED_RUNS_MAX = 256;
 
     private final IndexFile file;
@@ -85,7 +85,8 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
     private @Nullable GroupCommit commit;
     private LiveBytes live = (_, _) -> {};
 
-    // Floor of the whole node. Raised under the lock of a deleted chunk; read by any thread.
+    // The node's floor: the epoch up to which requests for unknown chunks are refused. It is
+    // raised under the lock of a deleted chunk, and read by any thread.
     private volatile long floor;
     private volatile long floorPosition;
     private final Object floorLock = new Object();
@@ -202,14 +203,17 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
     }
 
     /**
-     * Appends a record of the register state machine and shows its effect at once. The caller holds
-     * the chunk's lock. Takes one more count of each payload.
+     * Appends a record of the register state machine to the log, and applies it to the index
+     * immediately. The caller holds the chunk's lock. Retains each payload.
      */
     public long append(ReplicaRecord record) {
         return append(record, 0);
     }
 
-    /** The same with the chunk's family, as the metadata server names it; 0: not named. */
+    /**
+     * Appends and applies a record, also passing the chunk's family as given by the metadata
+     * server, or 0 if it gave none. The caller holds the chunk's lock.
+     */
     public long append(ReplicaRecord record, long family) {
         return append(LogRecord.of(record), LogRecord.values(record), family);
     }
@@ -242,8 +246,8 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
     }
 
     /**
-     * Replaces a chunk by a tombstone that names its pack, and returns the position of the record.
-     * The caller holds the chunk's lock.
+     * Replaces a chunk with a tombstone that names the erasure-coded chunk (pack) which now has its
+     * data, and returns the position of the record. The caller holds the chunk's lock.
      */
     public long entombForPack(ChunkId chunk, long epoch, PackName name) {
         ChunkEntry entry = entry(chunk);
@@ -347,7 +351,10 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
         return stamps;
     }
 
-    /** Runs of one timestamp may lie in several locations. Here they become one run. */
+    /**
+     * Appends a run to the list, merging it with an adjacent run that has the same timestamp but is
+     * stored at another location.
+     */
     private static void addStamp(List<StampRun> stamps, int first, int end, long[] words, int i) {
         var timestamp = RunWords.timestamp(words, i);
         boolean hole = RunWords.isHole(words, i);
@@ -451,7 +458,10 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
         return chunkCount.sum();
     }
 
-    /** Sectors found damaged since the start, and those that were damaged then. */
+    /**
+     * Returns the number of sectors found damaged since the node started, plus those that were
+     * already damaged then.
+     */
     public long damagedSectorCount() {
         return damagedSectors.sum();
     }
@@ -461,7 +471,10 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
         return repairedSectors.sum();
     }
 
-    /** Some of the chunks with damaged sectors, each time others. */
+    /**
+     * Returns a random sample of the chunks with damaged sectors, so that successive calls return
+     * different ones.
+     */
     public List<Long> unreadableChunks(int max) {
         var chunks = new ArrayList<>(unreadableChunks);
         Collections.shuffle(chunks);
@@ -485,13 +498,14 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
     }
 
     /**
-     * The chunks from this number on, ascending, with tombstones. Fewer than {@code limit}: there
-     * are no more. Some may be deleted meanwhile.
+     * Returns the chunks from this id on in ascending order, including tombstones. Fewer than
+     * {@code limit} results mean that there are no more. Some of them may be deleted concurrently.
      */
     public long[] chunksFrom(long first, int limit) {
         var present = LongStream.builder();
         var deleted = new HashSet<Long>();
-        // Memory comes first: an entry that leaves it meanwhile is then in the table.
+        // Scan memory first, so that an entry that is evicted concurrently is then found in the
+        // table.
         for (var stripe : stripes) {
             stripe.forEachUnwritten(present, deleted::add);
         }
@@ -571,7 +585,8 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
         for (var stripe : stripes) {
             flush(stripe);
         }
-        // Otherwise the checkpoint could claim records that a crash removes.
+        // Wait for the log, because the checkpoint could otherwise cover records that a crash
+        // would lose.
         commit().awaitDurable(commit().appendedPosition());
         file.checkpoint(position, floorNow);
         return position;
@@ -586,7 +601,7 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
         }
     }
 
-    /** Rules that hold for every chunk in memory. */
+    /** Checks the invariants of every chunk in memory. */
     public void invariants() {
         for (var stripe : stripes) {
             stripe.invariants();

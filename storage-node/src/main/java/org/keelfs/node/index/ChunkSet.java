@@ -4,13 +4,19 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.TreeMap;
 
-/** A set of chunk numbers, with one bit for each number of a page in use. Thread-safe. */
+/**
+ * A compact set of chunk ids, stored as a bitmap of which only the pages in use are allocated.
+ * Thread-safe.
+ */
 final class ChunkSet {
     private static final int PAGE = 1 << 16;
 
     private final TreeMap<Long, BitSet> pages = new TreeMap<>();
 
-    /** Each append removes its chunk, and the set is usually empty. That case takes no lock. */
+    /**
+     * Lets {@code remove} skip the lock in the common case: every append removes its chunk, and the
+     * set is usually empty.
+     */
     private volatile boolean empty = true;
 
     synchronized void add(long chunk) {

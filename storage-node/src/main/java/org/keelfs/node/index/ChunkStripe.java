@@ -9,11 +9,15 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
 
 /**
- * The chunks of one stripe that are in memory, least recently used first, within the {@link
- * IndexBudget}. Callers hold the stripe's monitor.
+ * The LRU cache of the index entries of one lock stripe. It loads entries on demand, and writes
+ * them back and evicts them to stay within the {@link IndexBudget}. Callers hold the stripe's
+ * monitor.
  */
 final class ChunkStripe {
-    /** Entries that have to stay, after which one change gives up its eviction. */
+    /**
+     * The eviction that follows a change gives up after skipping this many entries that cannot be
+     * evicted.
+     */
     private static final int EVICTION_LOOK_MAX = 4;
 
     private final IndexFile file;
@@ -22,7 +26,10 @@ final class ChunkStripe {
     private final LinkedHashMap<Long, ChunkEntry> entries = new LinkedHashMap<>(16, 0.75f, true);
     private long bytes;
 
-    /** The chunk that the table did not have at the last look. A first write looks three times. */
+    /**
+     * The chunk that the last lookup did not find in the table. It is cached because the first
+     * write to a chunk looks it up three times.
+     */
     private long absent = -1;
 
     /**
@@ -48,7 +55,9 @@ final class ChunkStripe {
         return entry;
     }
 
-    /** The entry for one look. It displaces no other entry. */
+    /**
+     * Returns the entry for a one-off read without caching it, so that it evicts no other entry.
+     */
     ChunkEntry peek(long chunk) {
         var entry = entries.get(chunk);
         entry = entry == null ? file.load(chunk) : entry;
@@ -89,12 +98,18 @@ final class ChunkStripe {
         entry.countedBytes = now;
     }
 
-    /** Evicts as far as the budget wants. The caller uses no entry. Takes the monitor itself. */
+    /**
+     * Evicts entries until the budget is satisfied. The caller must not be using any entry. Takes
+     * the monitor itself.
+     */
     synchronized void trim() {
         evict(null, Integer.MAX_VALUE);
     }
 
-    /** Evicts the oldest entries. The entry in use stays, and gives up its pages last. */
+    /**
+     * Evicts the least recently used entries. The entry in use stays, but unloads its pages as a
+     * last resort.
+     */
     private void evict(@Nullable ChunkEntry inUse, int stayingMax) {
         if (!budget.wantsEviction(bytes)) {
             return;
@@ -118,7 +133,8 @@ final class ChunkStripe {
     }
 
     /**
-     * Returns whether the table has the entry now. The table never gets ahead of the durable log.
+     * Writes a dirty entry to the table if possible, and returns whether the table is now current
+     * for it. The table must never get ahead of the durable log.
      */
     private boolean writeBack(ChunkEntry entry) {
         if (entry.flushing || (entry.dirty && entry.position > durable.getAsLong())) {
@@ -157,7 +173,9 @@ final class ChunkStripe {
         return new Flush(changes, flushed, position);
     }
 
-    /** The changes are on disk. Takes the monitor itself. */
+    /**
+     * Completes a flush after its changes have been written to the table. Takes the monitor itself.
+     */
     synchronized void endFlush(Flush flush) {
         for (var entry : flush.entries()) {
             entry.flushing = false;

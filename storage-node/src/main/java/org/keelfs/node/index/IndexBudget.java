@@ -3,9 +3,9 @@ package org.keelfs.node.index;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * The one budget for the heap of the index: entries, pages, staged runs, and long records that wait
- * for the log. Stripes evict from three quarters of the limit on. The last quarter is for changes
- * that are not durable, and so cannot be evicted. Any thread.
+ * The single heap budget of the index, which covers entries, pages, staged runs, and long records
+ * that are waiting for the log. Stripes start evicting at three quarters of the limit. The last
+ * quarter is for changes that cannot be evicted because they are not yet durable. Thread-safe.
  */
 final class IndexBudget {
     private final AtomicLong bytes = new AtomicLong();
@@ -36,7 +36,8 @@ final class IndexBudget {
     }
 
     /**
-     * Whether a stripe of this size must evict. Idle stripes never leave a busy one with nothing.
+     * Returns whether a stripe of this size must evict. Each stripe may keep a minimum, so that
+     * idle stripes cannot starve a busy one.
      */
     boolean wantsEviction(long stripeBytes) {
         return stripeBytes > stripeBytesMin && bytes.get() > limit / 4 * 3;

@@ -22,13 +22,14 @@ import org.rocksdb.WriteBatch;
 import org.rocksdb.WriteOptions;
 
 /**
- * The table on disk: {@link ChunkEntry} by chunk number, the pages of {@link PagedRuns}, and the
- * position at which the log continues it. The table has no write-ahead log, because the sector log
- * serves as one. Memory tables reach the disk in the order of writing. The checkpoint is written
- * last, so it never stands there without its entries. Any thread.
+ * The on-disk part of the index, in RocksDB. It holds each {@link ChunkEntry} by chunk id, the
+ * pages of {@link PagedRuns}, and the log position from which recovery continues. RocksDB's
+ * write-ahead log is disabled, because the sector log serves as one. Memtables reach the disk in
+ * write order and the checkpoint is written last, so a checkpoint is never on disk without its
+ * entries. Thread-safe.
  */
 final class IndexFile implements AutoCloseable {
-    /** Changes between two flushes: some thousand entries. */
+    /** Memtable size, which holds the changes between two flushes: a few thousand entries. */
     private static final long WRITE_BUFFER_BYTES = 4 << 20;
 
     private static final int BLOOM_BITS = 10;
@@ -56,7 +57,8 @@ final class IndexFile implements AutoCloseable {
         table.setBlockCache(cache);
         table.setFilterPolicy(bloom);
         table.setCacheIndexAndFilterBlocks(true);
-        // A whole filter may not fit into a shard of the cache. Each lookup would read it again.
+        // Partition the filters, because a whole filter may not fit into a cache shard, and each
+        // lookup would then read it again.
         table.setIndexType(IndexType.kTwoLevelIndexSearch);
         table.setPartitionFilters(true);
         options = new Options();
@@ -88,7 +90,7 @@ final class IndexFile implements AutoCloseable {
         }
     }
 
-    /** A page that the chunk's entry names. */
+    /** Loads a page, which must exist according to the chunk's entry. */
     RunMap loadPage(long chunk, long epoch, int page) {
         try {
             byte[] bytes = db.get(pageKey(chunk, epoch, page));
@@ -130,7 +132,7 @@ final class IndexFile implements AutoCloseable {
         }
     }
 
-    /** Writes the checkpoint behind all earlier changes and makes everything durable. */
+    /** Writes the checkpoint after all earlier changes, and makes everything durable. */
     void checkpoint(long position, long floor) {
         try (var flush = new FlushOptions().setWaitForFlush(true)) {
             db.put(noLog, FLOOR_KEY, ByteBuffer.allocate(8).putLong(floor).array());

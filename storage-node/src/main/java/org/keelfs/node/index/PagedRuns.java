@@ -20,10 +20,15 @@ import org.keelfs.node.store.RunWords;
  * </pre>
  */
 final class PagedRuns {
-    /** A map with more runs gets pages. A chunk that was written in order has 64 runs. */
+    /**
+     * A map with more runs than this is split into pages. A sequentially written chunk has 64 runs.
+     */
     private static final int INLINE_RUNS_MAX = 512;
 
-    /** A longer read is a scan. It keeps no pages, so that it displaces none that programs use. */
+    /**
+     * A longer read counts as a scan and caches no pages, so that it does not evict pages that
+     * applications are using.
+     */
     private static final int KEPT_SECTORS_MAX = RunWords.PAGE_SECTORS;
 
     /** The headers of a page's two objects. */
@@ -41,7 +46,10 @@ final class PagedRuns {
     /** A bit for each page with runs. */
     private long used;
 
-    /** A bit for each page that differs from the table on disk. A used one stays in memory. */
+    /**
+     * A bit for each page that differs from the table on disk. A dirty page that has runs stays in
+     * memory.
+     */
     private long dirty;
 
     private int damagedSectors;
@@ -89,7 +97,7 @@ final class PagedRuns {
         return (mask & (1L << page)) != 0;
     }
 
-    /** The page for one look. */
+    /** Returns the page for a one-off read, without caching it. */
     private RunMap peek(int page) {
         RunMap known = pages[page];
         if (known != null) {
@@ -114,7 +122,7 @@ final class PagedRuns {
         return out.words();
     }
 
-    /** Passes on the pages of a mask without keeping them, or all of a short map. */
+    /** Visits the pages in the mask without caching them, or the whole map if it is not paged. */
     void forEachPage(long mask, Consumer<RunMap> action) {
         for (int page = 0; page < pages.length; page++) {
             if (!isPaged() || has(mask & used, page)) {

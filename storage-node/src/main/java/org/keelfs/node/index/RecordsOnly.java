@@ -8,8 +8,8 @@ import org.keelfs.register.ReplicaEffects;
 import org.keelfs.register.ReplicaRecord;
 
 /**
- * Effects of inputs that answer no request: only records in the log. The caller holds the chunk's
- * lock.
+ * The effects for state machine inputs that have no request to reply to, and so only append records
+ * to the log. The caller holds the chunk's lock.
  */
 public class RecordsOnly implements ReplicaEffects<Integer> {
     private final ChunkIndex index;
@@ -20,7 +20,7 @@ public class RecordsOnly implements ReplicaEffects<Integer> {
         this(index, 0);
     }
 
-    /** With the family of the chunk, as the metadata server names it. */
+    /** Creates effects that also pass on the chunk's family, as given by the metadata server. */
     public RecordsOnly(ChunkIndex index, long family) {
         this.index = index;
         this.family = family;

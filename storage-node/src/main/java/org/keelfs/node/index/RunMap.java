@@ -26,7 +26,7 @@ final class RunMap {
         this.words = new long[FIRST_CAPACITY * WORDS];
     }
 
-    /** Takes over the array. */
+    /** Takes ownership of the array. */
     private RunMap(long[] words, int count) {
         this.words = words;
         this.count = count;
@@ -64,7 +64,7 @@ final class RunMap {
         return new RunMap(words, words.length / WORDS);
     }
 
-    /** Index of the first run that ends behind the sector. */
+    /** Returns the index of the first run that ends after the sector. */
     int indexFrom(int sector) {
         int low = 0;
         int high = count;
@@ -108,7 +108,8 @@ final class RunMap {
     }
 
     /**
-     * Collects the parts of run {@code i} of the other words whose bytes are at the source here.
+     * Collects the parts of run {@code i} of the given words whose data this map still locates at
+     * the log position {@code source}.
      */
     void findMoved(long[] from, int i, long source, WordList moved) {
         int first = RunWords.first(from, i);
@@ -125,8 +126,8 @@ final class RunMap {
     }
 
     /**
-     * Gives the sectors that are at the source the locations of run {@code i} of the other words.
-     * Returns whether there were any.
+     * Moves the sectors that are still at the log position {@code source} to the locations in run
+     * {@code i} of the given words. Returns whether there were any.
      */
     boolean relocate(long[] from, int i, long source, LiveBytes live) {
         var moved = new WordList();
@@ -197,7 +198,8 @@ final class RunMap {
             cut(words, to - 1, end, RunWords.end(words, to - 1), pieces, n);
             countLive(pieces, n++, 1, live);
         }
-        // Last: the store may look at any moment, and deletes a segment without live sectors.
+        // Subtract the old runs last, because the store may check at any moment, and deletes a
+        // segment that has no live sectors.
         for (int i = from; i < to; i++) {
             countLive(words, i, -1, live);
             damagedSectors -= damagedSectors(words, i);

@@ -4,7 +4,7 @@ import java.util.Arrays;
 import org.keelfs.node.store.LogPosition;
 import org.keelfs.node.store.RunWords;
 
-/** Collects runs as words. One thread. */
+/** A growable list of runs in the {@code RunWords} encoding. Not thread-safe. */
 final class WordList {
     private long[] words = new long[0];
     private int count;

@@ -10,8 +10,8 @@ import org.keelfs.wire.proto.NodeProto.SignedCapability;
 /** Caches verified capabilities, so that many operations on one chunk cost one MAC. Any thread. */
 final class CapabilityCache {
     /**
-     * Each entry has about 500 bytes. A client uses one capability for each chunk. Above this limit
-     * capabilities are verified again.
+     * Limit on the cache, whose entries take about 500 bytes each. A client uses one capability per
+     * chunk. At the limit the cache is cleared, and capabilities are verified again.
      */
     private static final int ENTRIES_MAX = 16_384;
 

@@ -29,17 +29,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Gives replicas of a copy the content of the frozen chunk that the copy begins with. The copy
- * shares the stored sectors of this node's own replica of the frozen chunk, by one record of the
- * log. Any thread; the executor waits for the locks.
+ * Initializes this node's replica of a copy-on-write chunk with the contents of its origin, the
+ * frozen chunk from which it was copied. No data is copied: a single log record makes the copy
+ * share the stored sectors of this node's replica of the origin. Thread-safe; waiting for the locks
+ * happens on the executor.
  */
 public final class CopyOnWrite {
     private static final Logger LOG = LoggerFactory.getLogger(CopyOnWrite.class);
 
-    /** Copies that wait for their turn. Their clients ask again every few seconds. */
+    /** Maximum number of queued copies. Their clients retry every few seconds. */
     public static final int WAITING_MAX = 512;
 
-    /** Above the size of any SHARE record. */
+    /** An upper bound on the size of a SHARE record. */
     private static final int RECORD_BYTES_MAX = 1 << 20;
 
     /** More copies than a mount seals at a time. */
@@ -57,7 +58,9 @@ public final class CopyOnWrite {
     /** For each copy in progress, the actions that wait for its end. Guarded by itself. */
     private final Map<ChunkId, List<Consumer<Outcome>>> waiting = new HashMap<>();
 
-    /** The latest copies that found no room. Confined to the executor. */
+    /**
+     * The most recent copies that were refused for lack of disk space. Confined to the executor.
+     */
     private final Map<ChunkId, Boolean> refused = BoundedMap.fifo(REFUSED_MAX);
 
     /** Result of a copy. */
@@ -66,7 +69,7 @@ public final class CopyOnWrite {
         COPIED,
         /** This node's replica of the origin missed its seal. Other replicas have the content. */
         BEHIND,
-        /** The copy failed. The client asks again. */
+        /** The copy failed, and the client will retry. */
         FAILED
     }
 
@@ -92,7 +95,10 @@ public final class CopyOnWrite {
         }
     }
 
-    /** Makes the copy, once at a time for each chunk, and passes its result on. */
+    /**
+     * Makes the copy and passes the result to the callback. Concurrent requests for the same chunk
+     * share one attempt.
+     */
     void copy(
             String caller,
             RegisterRequest request,
@@ -139,7 +145,7 @@ public final class CopyOnWrite {
         try {
             store.awaitRoom(RECORD_BYTES_MAX);
 
-            // A sealer asks again only while it lacks a majority.
+            // A sealing client retries only as long as it lacks a majority.
             boolean space =
                     store.hasSpaceToShare(RECORD_BYTES_MAX, bySealer && refused.containsKey(chunk));
             if (!space) {
@@ -159,8 +165,8 @@ public final class CopyOnWrite {
     }
 
     /**
-     * The register decides on an INSTALL without fixes, and a SHARE takes the place of its record.
-     * The waiting request comes behind the SHARE, in log order.
+     * Runs an INSTALL without fixes through the register state machine, and appends a SHARE record
+     * in place of its record. The waiting request then follows the SHARE in the log.
      */
     private Outcome share(ChunkId chunk, Membership.CopySource origin, boolean space) {
         Digest digest = register.frozen(origin);

@@ -17,8 +17,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Deletes chunks on orders of the metadata server (R11), and remembers which deletions are durable
- * but not reported. Any thread.
+ * Deletes chunks when the metadata server instructs it to (R11), and tracks which deletions are
+ * durable but not yet reported. Thread-safe.
  */
 public final class DropService {
     private static final Logger LOG = LoggerFactory.getLogger(DropService.class);
@@ -34,7 +34,10 @@ public final class DropService {
         this.commit = commit;
     }
 
-    /** Carries out orders. A chunk counts as dropped once its deletion is durable. Never waits. */
+    /**
+     * Deletes the given chunks. A chunk counts as dropped once its deletion is durable. Never
+     * blocks.
+     */
     public void onDrops(List<DropChunk> drops) {
         var done = new ArrayList<Long>();
         long end = 0;
@@ -66,7 +69,7 @@ public final class DropService {
                 }
             }
         }
-        // One sync for all orders.
+        // One sync covers all deletions.
         commit.afterCommit(end, () -> dropped.addAll(done));
     }
 
@@ -82,7 +85,7 @@ public final class DropService {
         return some;
     }
 
-    /** The metadata server knows of these deletions. */
+    /** Forgets deletions that have been reported to the metadata server. */
     public void onTold(List<Long> chunks) {
         chunks.forEach(dropped::remove);
     }

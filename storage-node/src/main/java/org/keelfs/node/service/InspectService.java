@@ -37,14 +37,14 @@ import org.keelfs.wire.proto.InspectProto.ListChunksRequest;
 import org.keelfs.wire.proto.PackProto.FragmentLabelValue;
 
 /**
- * Tells fsck which fragments and tombstones this node has, and which replicas are damaged. Any
- * thread.
+ * Serves the calls with which fsck learns which fragments and tombstones this node has, and which
+ * replicas are damaged. Thread-safe.
  *
- * @param worker runs the calls, which wait for the disk
+ * @param worker runs the calls, because they wait for the disk
  */
 public record InspectService(
         SectorStore store, ChunkIndex index, BufferPool pool, Scrubber scrubber, Executor worker) {
-    /** Chunks of one answer to LIST_CHUNKS. */
+    /** Maximum number of chunks per LIST_CHUNKS reply. */
     private static final int LISTED_MAX = 4_096;
 
     /** Sectors read at a time. */
@@ -53,7 +53,7 @@ public record InspectService(
     private static final long MEMORY_TIMEOUT_MS = 10_000;
     private static final SectorRun ALL = new SectorRun(0, Integer.MAX_VALUE);
 
-    /** Answers LIST_CHUNKS. */
+    /** Handles LIST_CHUNKS. */
     public void onList(RpcRequest rpc) {
         long after = rpc.decode(ListChunksRequest.parser()).getAfter();
         answer(
@@ -67,7 +67,7 @@ public record InspectService(
                                 .build());
     }
 
-    /** Answers INSPECT_CHUNKS. */
+    /** Handles INSPECT_CHUNKS. */
     public void onInspect(RpcRequest rpc) {
         InspectChunksRequest request = rpc.decode(InspectChunksRequest.parser());
         answer(
@@ -145,8 +145,8 @@ public record InspectService(
     }
 
     /**
-     * Adds the hash of the contents, unless they have changed since the facts. It does not depend
-     * on how the sectors are split into runs.
+     * Adds a hash of the chunk's contents, unless they have changed since the facts were collected.
+     * The hash does not depend on how the sectors are split into runs.
      */
     private ChunkFacts withContents(ChunkId chunk, ChunkFacts facts) throws InterruptedException {
         List<StampRun> stamps;
@@ -204,7 +204,10 @@ public record InspectService(
                 : 0;
     }
 
-    /** Empty if a sector is damaged, also that of the label. */
+    /**
+     * Returns the SHA-256 of a fragment, or an empty value if any sector is damaged, including the
+     * label.
+     */
     private ByteString hash(ChunkId chunk, int sectors) throws InterruptedException {
         MessageDigest hash = Sha256.begin();
         boolean whole = read(chunk, new SectorRun(0, Stripes.LABEL_SECTORS), _ -> {});

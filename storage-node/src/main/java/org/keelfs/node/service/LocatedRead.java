@@ -24,9 +24,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The locations in the log of one answer's bytes. They are those of the moment in which the
- * register state machine answered. The read retains its segments, so that compaction cannot delete
- * them before {@link #fetch}. One thread at a time.
+ * A pending read whose sectors have been located in the log. The locations are fixed at the moment
+ * when the register state machine replies, so that the data can be read later without the chunk's
+ * lock. The read retains its log segments, so that compaction cannot delete them before {@link
+ * #fetch}. Used by one thread at a time.
  */
 final class LocatedRead {
     private static final Logger LOG = LoggerFactory.getLogger(LocatedRead.class);
@@ -54,10 +55,10 @@ final class LocatedRead {
     }
 
     /**
-     * Finds the bytes of a run. Returns null when a sector is known to be damaged. The caller holds
-     * the chunk's lock.
+     * Locates the data of a run, or returns null if a sector is known to be damaged. The caller
+     * holds the chunk's lock.
      *
-     * @param salvages whether a damaged sector is answered with a {@link LostSector} instead
+     * @param salvages whether a damaged sector is returned as a {@link LostSector} instead
      */
     static @Nullable LocatedRead of(
             int operation,
@@ -94,7 +95,7 @@ final class LocatedRead {
         return operation;
     }
 
-    /** Runs without bytes. They take room in an answer too. */
+    /** Returns the number of runs without data, which also take space in a reply. */
     int holeCount() {
         return words.length / RunWords.WORDS - segments.length;
     }
@@ -103,7 +104,7 @@ final class LocatedRead {
         return sectorCount * Payload.STORED_SECTOR_BYTES;
     }
 
-    /** An answer and the memory of its bytes, with one count. */
+    /** A reply and the buffer that holds its data, with one reference. */
     record Fetched(RegisterReply reply, PayloadBuffer memory) {}
 
     /**
@@ -115,7 +116,10 @@ final class LocatedRead {
         return fetch(pool.allocate(bytes()), index);
     }
 
-    /** The same into the given memory of {@link #bytes}. Takes over its count. */
+    /**
+     * Reads and checks the data into the given buffer, whose size is {@link #bytes}. Takes
+     * ownership of its reference.
+     */
     Fetched fetch(PayloadBuffer memory, ChunkIndex index) {
         try {
             return fill(memory, index);

@@ -13,11 +13,15 @@ import org.keelfs.wire.proto.RelayProto.LocateNodeReply;
 import org.keelfs.wire.proto.RelayProto.LocateNodeRequest;
 
 /**
- * Connections to the other nodes, for a relay. The addresses come from the metadata server, so no
- * client can point a node at a host of its choice. Thread-safe; never blocks.
+ * Provides the connections over which this node relays writes to other nodes. The addresses come
+ * from the metadata server, so that a client cannot point a node at a host of its choice.
+ * Thread-safe; never blocks.
  */
 public final class NodeDirectory {
-    /** A node that does not answer may have moved. The server is asked at most this often. */
+    /**
+     * Minimum interval between lookups of the same node. An unreachable node is looked up again
+     * because it may have moved.
+     */
     private static final long ASK_AGAIN_NS = 1_000_000_000L;
 
     private final RpcCaller server;
@@ -29,7 +33,7 @@ public final class NodeDirectory {
     private record NodeClient(LocateNodeReply address, RpcClient client) {}
 
     /**
-     * @param found null as its result: the server has never told the address
+     * @param found completes with null if the server has never supplied the address
      */
     private record Located(CompletableFuture<@Nullable NodeClient> found, long askedNs) {
         boolean isDoubtful() {
@@ -60,7 +64,10 @@ public final class NodeDirectory {
                 .<@Nullable RpcClient>thenApply(found -> found == null ? null : found.client);
     }
 
-    /** The last address stays while the server is silent. */
+    /**
+     * Asks the metadata server for a node's address. The last known address is kept if the server
+     * does not respond.
+     */
     private Located locate(int node, @Nullable NodeClient last) {
         var request = LocateNodeRequest.newBuilder().setNode(node).build();
         var found =

@@ -13,18 +13,26 @@ import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
 
 /**
- * Pushed runs that wait for their WRITE. A run is kept under its client and the id of its push. The
- * tag in the WRITE then proves the bytes. Thread-safe.
+ * Holds write data that was pushed ahead to this node until the matching WRITE arrives. A run is
+ * stored under its client and the id of its push, and the tag in the WRITE later authenticates the
+ * data. Thread-safe.
  */
 public final class ParkedBytes {
-    /** One client gets half of this, which is more than its pushes in flight. */
+    /**
+     * Total budget for parked data. One client gets half of it, which is more than its pushes in
+     * flight.
+     */
     public static final long BYTES_MAX = 32 << 20;
 
-    /** A WRITE follows its push after a round trip. On a slow link it may queue for seconds. */
+    /**
+     * How long unclaimed data is kept. A WRITE normally follows its push after one round trip, but
+     * on a slow link it may be queued for seconds.
+     */
     private static final long KEPT_MS = 30_000;
 
     /**
-     * Bytes of WRITEs that wait for a sync, a copy or a reader. Direct frames have the same limit.
+     * Limit on the data of WRITEs that are waiting for a sync, a copy or a reader thread. Writes
+     * that carry their own data have the same limit.
      */
     private static final long WRITING_BYTES_MAX = RpcConfig.DEFAULT.incomingTotalBytesMax();
 
@@ -36,7 +44,7 @@ public final class ParkedBytes {
     private record RunName(ByteString subject, ByteString name) {}
 
     /**
-     * @param taken completes when a WRITE takes the bytes, which ends their timer
+     * @param taken completes when a WRITE takes the bytes, which cancels their timer
      */
     private record ParkedRun(PayloadBuffer bytes, CompletableFuture<Boolean> taken) {}
 
@@ -77,9 +85,10 @@ public final class ParkedBytes {
     }
 
     /**
-     * Takes out the bytes of this id, until {@link #onAnswered}. Null: the client has pushed none.
+     * Removes and returns the data with this id, or null if the client has pushed none. The caller
+     * must later pass it to {@link #onAnswered}.
      *
-     * @throws RpcException BUSY when too many writes of the client are unanswered
+     * @throws RpcException BUSY if too many of the client's writes are outstanding
      */
     @Nullable PayloadBuffer take(ByteString subject, ByteString name) {
         ParkedRun run = runs.remove(new RunName(subject, name));
@@ -106,7 +115,7 @@ public final class ParkedBytes {
         bytes.release();
     }
 
-    /** Memory of the runs that wait. */
+    /** Returns the size in bytes of the parked runs. */
     public long bytes() {
         return budget.total();
     }

@@ -27,9 +27,10 @@ import org.keelfs.wire.proto.RelayProto.PushRequest;
 import org.keelfs.wire.proto.RelayProto.PushTarget;
 
 /**
- * Takes pushed runs, parks them, and passes a client's runs on to the other replicas (DESIGN,
- * "Relayed writes"; Ghemawat et al., "The Google File System", 2003, section 3.2). Nothing is
- * stored here: that takes the client's own WRITE. Thread-safe.
+ * Receives write data that is pushed ahead of its WRITE, parks it in memory, and relays a client's
+ * data to the other replicas, so that the client sends it only once (DESIGN, "Relayed writes";
+ * Ghemawat et al., "The Google File System", 2003, section 3.2). Nothing is stored here, because
+ * that requires the client's own WRITE. Thread-safe.
  */
 public final class PushService {
     private final CapabilityVerifier verifier;
@@ -48,7 +49,7 @@ public final class PushService {
         this.directory = directory;
     }
 
-    /** Takes a PUSH, on its connection's event loop. Throws REFUSED or BUSY. */
+    /** Handles a PUSH on its connection's event loop. Throws REFUSED or BUSY. */
     public void onPush(RpcRequest request) {
         long arrivedNs = System.nanoTime();
         PushRequest push = request.decode(PushRequest.parser());
@@ -95,7 +96,10 @@ public final class PushService {
         return capability;
     }
 
-    /** The signature covers the holder, and is checked next. */
+    /**
+     * Reads the holder from a capability that is not verified yet. This is safe because the
+     * signature covers the holder, and is checked next.
+     */
     private static ByteString holderOf(SignedCapability signed) {
         try {
             return Capability.parseFrom(signed.getCapability()).getCertificate();
@@ -104,7 +108,10 @@ public final class PushService {
         }
     }
 
-    /** Fails unless the target has parked the bytes in time. Progress does not extend that time. */
+    /**
+     * Relays the data to one target. Fails unless the target has parked it in time; progress does
+     * not extend the deadline.
+     */
     private CompletableFuture<Boolean> forward(
             PushTarget target, ByteString id, PayloadBuffer bytes) {
         var done =

@@ -8,7 +8,10 @@ import org.keelfs.rpc.ForwardingRequest;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 
-/** A frame of operations whose payload came by PUSH. The answer releases that payload. */
+/**
+ * A batch of sector operations whose payload arrived earlier by PUSH. Replying releases that
+ * payload.
+ */
 final class PushedRequest extends ForwardingRequest {
     private final PayloadBuffer pushed;
     private final ParkedBytes parked;

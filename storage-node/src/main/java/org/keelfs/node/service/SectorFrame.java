@@ -22,13 +22,14 @@ import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.SectorAnswer;
 
 /**
- * One frame of operations on its way through the node. The frame collects the answers of the
- * register state machine and the highest log position that they need, and answers all operations
- * together. Confined to the event loop until it waits for the log, then to the thread that
- * completes it. Tokens are indexes of operations.
+ * The state of one frame (batch) of sector operations while the node processes it. It collects the
+ * replies of the register state machine and the highest log position that they depend on, and then
+ * replies to all operations together. Confined to the event loop until it waits for the log, and
+ * afterwards to the thread that completes it. The state machine's request tokens are the indexes of
+ * the operations.
  */
 final class SectorFrame implements ReplicaEffects<Integer> {
-    /** Heap for a run of an answer that waits for the log. */
+    /** Heap bytes per run of a reply that is waiting for the log. */
     private static final int RUN_HEAP_BYTES = 100;
 
     private final RpcRequest request;
@@ -56,7 +57,7 @@ final class SectorFrame implements ReplicaEffects<Integer> {
         return index.append(record, family);
     }
 
-    /** The next operation is for a chunk of this family; 0: of its own. */
+    /** Sets the chunk family for the next operation; 0 means that the chunk is its own family. */
     void setFamily(long family) {
         this.family = family;
     }
@@ -83,7 +84,10 @@ final class SectorFrame implements ReplicaEffects<Integer> {
         }
     }
 
-    /** This operation is one of healing: it gets the good sectors also beside damaged ones. */
+    /**
+     * Marks an operation as part of healing, so that it returns the good sectors even if others are
+     * damaged.
+     */
     void salvage(int operation) {
         salvaged.set(operation);
     }
@@ -101,13 +105,13 @@ final class SectorFrame implements ReplicaEffects<Integer> {
         return request.callerName();
     }
 
-    /** Adds to the time of the operations, and returns the sum. */
+    /** Adds to the time spent on this frame's operations, and returns the total. */
     long addTime(long ns) {
         spentNs += ns;
         return spentNs;
     }
 
-    /** The log must be durable up to this position before the frame is answered. */
+    /** Returns the position up to which the log must be durable before the reply is sent. */
     long position() {
         return position;
     }
@@ -117,20 +121,23 @@ final class SectorFrame implements ReplicaEffects<Integer> {
         return readBytes;
     }
 
-    /** Counts the memory of the answers for the caller. Throws BUSY when it has too much. */
+    /**
+     * Charges the memory of the replies to the caller. Throws BUSY if the caller's budget is
+     * exceeded.
+     */
     void reserve() {
         if (stampRuns > 0) {
             request.reserve((long) stampRuns * RUN_HEAP_BYTES);
         }
     }
 
-    /** Whether the answers so far are too long for one frame. */
+    /** Returns whether the replies so far are too long for one frame. */
     boolean isTooLong() {
         return readBytes + (long) stampRuns * RegisterCodec.RUN_BYTES_MAX
                 > FrameCodec.FRAME_BYTES_MAX;
     }
 
-    /** Reads the bytes from the log and answers. */
+    /** Reads the data from the log and sends the reply. */
     void complete(BufferPool pool, GroupCommit commit) {
         var memory = new ArrayList<PayloadBuffer>(reads.size());
         try {
@@ -164,7 +171,7 @@ final class SectorFrame implements ReplicaEffects<Integer> {
         request.fail(status, message);
     }
 
-    /** For the field {@code held_us} of a reply. */
+    /** Returns the elapsed microseconds for the field {@code held_us} of a reply. */
     static int microsSince(long beganNs) {
         return Math.clamp((System.nanoTime() - beganNs) / 1_000, 0, Integer.MAX_VALUE);
     }

@@ -47,10 +47,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Processes frames of sector operations on the event loop: checks the capability, runs {@link
- * ReplicaRegister} under the chunk's lock, and appends its records to the log. The committer's
- * thread sends the whole reply when everything it says is durable. Next: {@link SectorFrame}. Any
- * thread.
+ * The data path of a storage node, which processes frames (batches) of sector operations on the
+ * event loop. For each operation it checks the capability, runs {@link ReplicaRegister} under the
+ * chunk's lock, and appends the resulting records to the log. The committer's thread sends the
+ * whole reply once everything that it reports is durable; see {@link SectorFrame}. Thread-safe.
  */
 public final class SectorService {
     private static final Logger LOG = LoggerFactory.getLogger(SectorService.class);
@@ -59,18 +59,23 @@ public final class SectorService {
             SectorBatchReply.newBuilder().setNoBytes(true).build();
 
     /**
-     * Reads up to this size run on the event loop. From the page cache they cost less than a change
-     * of thread.
+     * Reads up to this size run on the event loop, because from the page cache they cost less than
+     * a thread switch.
      */
     private static final int READ_INLINE_BYTES_MAX = 64 << 10;
 
-    /** Frames that wait for a reader thread. One certificate gets half. */
+    /**
+     * Maximum number of frames queued for a reader thread. One certificate may use half of them.
+     */
     public static final int WAITING_READS_MAX = 2_048;
 
-    /** The longest run of a mount's read. */
+    /** The longest run that a mount reads at once. Longer reads count as costly. */
     private static final int CHEAP_SECTORS_MAX = 256;
 
-    /** Time for the costly operations of one frame. An honest frame needs a few milliseconds. */
+    /**
+     * Time limit for the costly operations of one frame. A legitimate frame needs a few
+     * milliseconds.
+     */
     private static final long FRAME_NS_MAX = 500_000_000;
 
     private final ThrottledLog limited = new ThrottledLog(LOG::warn);
@@ -90,8 +95,8 @@ public final class SectorService {
 
     /**
      * @param readers runs reads that are too long for the event loop
-     * @param copier fills copies with the content that they begin with
-     * @param onFatal called for bugs: the process has to halt
+     * @param copier initializes copies of frozen chunks with the contents of their origin
+     * @param onFatal called for bugs, after which the process must halt
      */
     public SectorService(
             SectorStore store,
@@ -120,15 +125,15 @@ public final class SectorService {
         node = nodeNumber;
     }
 
-    /** The pushed runs that frames may name. */
+    /** Returns the pushed data that frames may refer to. */
     public ParkedBytes parked() {
         return parked;
     }
 
     /**
-     * Takes a frame, on its connection's event loop.
+     * Handles a frame on its connection's event loop.
      *
-     * @param hashers checks the tags of pushed bytes
+     * @param hashers verifies the tags of pushed data
      */
     public void onSectors(RpcRequest request, Executor hashers) {
         var batch = request.decode(SectorBatchRequest.parser());
@@ -239,7 +244,10 @@ public final class SectorService {
                 });
     }
 
-    /** Whether a few bytes of an untrusted caller can make the node visit all runs of a chunk. */
+    /**
+     * Returns whether this small request from an untrusted caller can make the node visit all runs
+     * of a chunk.
+     */
     private static boolean isCostly(RpcRequest caller, RegisterRequest request) {
         return caller.role() != Role.METADATA
                 && switch (request) {
@@ -257,7 +265,8 @@ public final class SectorService {
     private void charge(SectorFrame frame, long beganNs) {
         long ns = System.nanoTime() - beganNs;
         time.take(frame.caller(), ns, beganNs);
-        // One operation alone never fails its frame: the disk may be slow.
+        // Cap each operation's share, so that a single one never fails its frame: the disk may
+        // just be slow.
         if (frame.addTime(Math.min(ns, FRAME_NS_MAX / 16)) > FRAME_NS_MAX) {
             throw busy(frame.caller());
         }
@@ -270,7 +279,8 @@ public final class SectorService {
     }
 
     /**
-     * The last holder that was above its budget since the last call of this method. Empty: none.
+     * Returns the last caller that exceeded its time budget since the previous call of this method,
+     * or an empty string.
      */
     public String takeThrottled() {
         return throttled.getAndSet("");
@@ -363,8 +373,8 @@ public final class SectorService {
     }
 
     /**
-     * An origin whose local replica missed its seal does not help: the chunk then has no origin
-     * here.
+     * Derives the replica's membership from a capability. If the local replica of the origin missed
+     * its seal, it is of no use, and the chunk is treated as having no origin.
      */
     private Membership membership(Capability capability, CopyOnWrite.@Nullable Outcome copied) {
         return new Membership(
@@ -401,7 +411,8 @@ public final class SectorService {
                             CapabilityRights.SEAL;
                     default -> CapabilityRights.allowing(request);
                 };
-        // Each epoch has its own staged runs, and a capability covers very many epochs.
+        // Staging requires the capability's exact epoch, because each epoch has its own staged
+        // runs and a capability covers very many epochs.
         boolean stages =
                 request instanceof RegisterRequest.Stage
                         || request instanceof RegisterRequest.Install;
@@ -451,8 +462,8 @@ public final class SectorService {
     }
 
     /**
-     * A hint counts only if it comes from the metadata server (R4). An invented one would lose
-     * data.
+     * Removes a hint from a request unless the capability shows that it comes from the metadata
+     * server (R4), because a forged hint would lose data.
      */
     private static RegisterRequest withTrustedHint(RegisterRequest request, Capability capability) {
         if (request instanceof RegisterRequest.Promise(var chunk, long epoch, var hint)
@@ -510,8 +521,8 @@ public final class SectorService {
     }
 
     /**
-     * A value with the same timestamp replaces nothing. So a packer cannot change a fragment
-     * afterwards.
+     * Returns whether this WRITE fills in a fragment of an erasure-coded chunk (pack). A value with
+     * the same timestamp replaces nothing, so the writer cannot change the fragment afterwards.
      */
     private static boolean fills(Capability capability, RegisterRequest.Write write) {
         return (capability.getRights() & CapabilityRights.FILL) != 0

@@ -4,8 +4,8 @@ import java.util.concurrent.TimeUnit;
 import org.keelfs.base.Clock;
 
 /**
- * The metadata server's time. Heartbeats set it, and this state machine's monotonic clock continues
- * it. Used only for the expiry of capabilities. Any thread.
+ * Tracks the metadata server's time on a storage node. Heartbeats set it, and the local monotonic
+ * clock advances it in between. It is used only for the expiry of capabilities. Thread-safe.
  */
 public final class ServerClock {
     private record Reading(long serverMs, long atNs) {}
@@ -13,7 +13,7 @@ public final class ServerClock {
     private final Clock clock;
     private volatile Reading reading;
 
-    /** Shows this state machine's time until the first heartbeat. */
+    /** Creates a clock that shows the local time until the first heartbeat. */
     public ServerClock(Clock clock) {
         this.clock = clock;
         this.reading = new Reading(TimeUnit.NANOSECONDS.toMillis(clock.wallNs()), clock.nanoTime());

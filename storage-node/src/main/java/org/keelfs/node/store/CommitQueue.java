@@ -6,28 +6,28 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The records and callers that wait for the log, and the next step for the disk. One write and one
- * sync may run at the same time. The lock of {@link GroupCommit} guards everything but {@link
- * #durable}.
+ * The scheduling state of the group commit: it holds the records and callers that are waiting for
+ * the log, and decides the next disk operation. One write and one sync may run at the same time.
+ * The lock of {@link GroupCommit} guards everything but {@link #durable}.
  *
  * <ul>
- *   <li>Records are written in the order of the log, so {@code durable <= written}.
- *   <li>A sync counts only for the records that were written before it began.
- *   <li>The first byte of a segment means that the segment before it is durable. So only one file
- *       has bytes that are not synced.
- *   <li>The name of a segment is durable before its first byte is written.
+ *   <li>Records are written in log order, so {@code durable <= written}.
+ *   <li>A sync covers only the records that were written before it began.
+ *   <li>The first byte of a segment is written only after the previous segment is durable, so only
+ *       one file has unsynced bytes.
+ *   <li>The directory entry of a segment is durable before its first byte is written.
  * </ul>
  */
 final class CommitQueue {
     /**
-     * Bytes that start a commit although no caller waits yet. Also the most bytes of one write, so
-     * that a sync can begin behind it.
+     * This many queued bytes start a commit even if no caller is waiting yet. It also limits the
+     * size of one write, so that a sync can begin after it.
      */
     private static final int BATCH_BYTES = 4 << 20;
 
     /**
-     * So few bytes are written right before their sync. A second thread would cost more than the
-     * write.
+     * Up to this many bytes are written by the thread that then syncs them, because a second thread
+     * would cost more than the write.
      */
     private static final int SMALL_BYTES_MAX = 64 << 10;
 
@@ -38,7 +38,7 @@ final class CommitQueue {
 
     private long queuedBytes;
 
-    /** Bytes that are written, and that no sync has begun for. */
+    /** Bytes that have been written, but for which no sync has begun. */
     private long unsyncedBytes;
 
     /** The lowest position that a caller waits for. */
@@ -57,8 +57,8 @@ final class CommitQueue {
     /** What a thread does with the disk. */
     enum Step {
         /**
-         * Creates the file of the next segment. The last sync of the present segment runs
-         * meanwhile.
+         * Creates the file of the next segment, concurrently with the last sync of the current
+         * segment.
          */
         CREATE,
         WRITE,
@@ -120,7 +120,7 @@ final class CommitQueue {
     /** The step that can begin now, or null. */
     @Nullable Step next() {
         boolean wanted = awaited != NO_WAITER || queuedBytes + unsyncedBytes >= BATCH_BYTES;
-        // No caller waits for a mark. The mark becomes durable with the next record.
+        // No caller waits for a commit mark, so it becomes durable with the next record.
         boolean onlyMarks = queuedBytes == 0 && !records.isEmpty();
         if (!wanted && !onlyMarks) {
             return null;
@@ -176,7 +176,7 @@ final class CommitQueue {
         return new Work(step, segment, batch, end, bytes);
     }
 
-    /** The file is created, or the batch is written. */
+    /** Records that the step has created its file or written its batch. */
     void onWritten(Work work) {
         writing = false;
         created = work.segment();
@@ -209,7 +209,7 @@ final class CommitQueue {
         syncing = false;
     }
 
-    /** The store has failed. Releases the queued records, and forgets the callers. */
+    /** Releases the queued records and forgets the waiting callers, after the store has failed. */
     void clear() {
         records.forEach(SegmentLog.PendingRecord::release);
         records.clear();

@@ -7,10 +7,10 @@ import org.keelfs.model.SectorRun;
 import org.keelfs.model.Timestamp;
 
 /**
- * Stored sectors that two chunks have with the same timestamp.
+ * A run of stored sectors that has the same timestamp in two chunks.
  *
- * @param own the location in the first chunk
- * @param other the location in the second chunk
+ * @param own its log location in the first chunk
+ * @param other its log location in the second chunk
  */
 public record CommonRun(SectorRun run, Timestamp timestamp, long own, long other) {
     /** The common runs of two chunks, from their ascending {@link RunWords}. */

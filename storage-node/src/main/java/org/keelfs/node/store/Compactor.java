@@ -20,23 +20,33 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Frees space of the log. The compactor deletes segments without live sectors, copies the live
- * sectors of sparse segments to the end of the log, and punches large dead ranges out of the
- * others. A copied sector keeps its timestamp: only its location changes, never the version that
- * counts. A shared sector is copied once, and its MOVE counts for the whole family.
+ * Reclaims the disk space that overwritten and deleted sectors occupy in the append-only log. The
+ * compactor deletes segments without live sectors, copies the live sectors of sparse segments to
+ * the end of the log, and punches holes over large dead ranges in the others. A copied sector keeps
+ * its timestamp, so only its location changes, never its version. A shared sector is copied once,
+ * and its MOVE record applies to the whole family (a chunk and its copies).
  *
  * <p>Confined to the maintenance thread.
  */
 final class Compactor {
     private static final Logger LOG = LoggerFactory.getLogger(Compactor.class);
 
-    /** A segment with a smaller live share is copied. Each copied byte then frees at least one. */
+    /**
+     * A segment is compacted if its fraction of live bytes is below this, so that each copied byte
+     * frees at least one byte.
+     */
     private static final double SPARSE_SHARE = 0.5;
 
-    /** On a nearly full disk a small gain is worth a copy. */
+    /**
+     * Replaces {@link #SPARSE_SHARE} on a nearly full disk, where even a small gain is worth a
+     * copy.
+     */
     private static final double SPARSE_SHARE_WHEN_FULL = 0.9;
 
-    /** Small segments that are left alone. Each start leaves one. */
+    /**
+     * Number of small segments that are tolerated before they are merged. Each start of the node
+     * leaves one.
+     */
     private static final int SMALL_SEGMENTS_MAX = 8;
 
     /** Sectors copied at a time. */
@@ -45,19 +55,31 @@ final class Compactor {
     /** Smaller dead ranges are not worth a system call. */
     private static final long PUNCHED_BYTES_MIN = 1 << 20;
 
-    /** Dead bytes of a segment below which nothing is punched. */
+    /** Minimum number of newly dead bytes in a segment before holes are punched in it. */
     private static final long FREED_BYTES_MIN = 8 << 20;
 
-    /** After this time the rest is left for the next run, because checkpoints wait. */
+    /**
+     * Time limit for hole punching in one run. The rest is left for the next run, because
+     * checkpoints have to wait for it.
+     */
     private static final long PUNCH_NS = 300_000_000;
 
-    /** With fewer new bytes since the last run, a segment would take minutes to fill. */
+    /**
+     * The log is considered idle if fewer bytes were appended since the last run. At that rate, a
+     * segment would take minutes to fill.
+     */
     private static final long QUIET_BYTES = 1 << 20;
 
-    /** A walk over this many segments pays for one more copy, or for one round of rest. */
+    /**
+     * Amortizes the scan of the segment list: for every this many segments, a run copies one more
+     * segment, or one more run is skipped after a scan that found nothing.
+     */
     private static final int SEGMENTS_PER_ROUND = 10_000;
 
-    /** A disk that is not full has room for the live sectors of so many sparse segments. */
+    /**
+     * Maximum number of sparse segments copied in one run. A disk that is not full has enough free
+     * space for their live sectors.
+     */
     private static final int COPIED_SEGMENTS_MAX = 4;
 
     /** How long to wait for memory for a copy. */
@@ -77,7 +99,7 @@ final class Compactor {
     /** Bytes appended to the log at the last run. */
     private long appendedBytes;
 
-    /** Runs that are left out, because the last walk found nothing. */
+    /** Number of runs still to skip because the last scan found nothing to do. */
     private int restingRounds;
 
     Compactor(
@@ -105,13 +127,14 @@ final class Compactor {
     }
 
     /**
-     * Deletes segments that were dead before the checkpoint. Recovery starts behind them, and the
-     * index does not use them.
+     * Deletes segments that were dead before the checkpoint. This is safe because recovery starts
+     * after them and the index does not refer to them.
      */
     void delete(List<Segment> dead, long checkpoint) throws IOException {
         boolean any = false;
         for (var segment : dead) {
-            // Again: a record may have been appended before the first look, and applied since.
+            // Check again: a record may have been appended before the first check, and applied
+            // since.
             if (segment.number() < LogPosition.segment(checkpoint)
                     && segment.referencedBytes() == 0) {
                 log.delete(segment);
@@ -153,8 +176,8 @@ final class Compactor {
     }
 
     /**
-     * The segment being written cannot be compacted. When it has many dead bytes, a new one is
-     * begun.
+     * Starts a new segment if the log is idle and the current segment has many dead bytes, because
+     * the segment being written cannot be compacted.
      */
     private void endQuietSegment() {
         long appended = commit.appendedBytes();
@@ -174,8 +197,8 @@ final class Compactor {
     }
 
     /**
-     * Whether complete segments behind the checkpoint have many dead bytes. Only a new checkpoint
-     * lets them go.
+     * Whether complete segments at or after the checkpoint have many dead bytes. They can be
+     * reclaimed only after a new checkpoint.
      */
     private boolean hasManyDeadBytesBehind(long checkpoint) {
         int tail = LogPosition.segment(commit.appendedPosition());
@@ -223,7 +246,8 @@ final class Compactor {
             }
         }
         if (segment.referencedBytes() > 0) {
-            // A header could not be read. The index knows which sectors are there.
+            // A record header could not be read, so ask the index which sectors remain in the
+            // segment.
             var left = new ArrayList<Long>();
             index.forEachChunk(
                     chunk -> {
@@ -245,7 +269,9 @@ final class Compactor {
         LOG.debug("segment {} compacted: {} bytes were live", segment.number(), before);
     }
 
-    /** For each family in a segment the pages of the index that its records name. */
+    /**
+     * Returns, for each family in a segment, the mask of the index pages that its records touch.
+     */
     private Map<Long, Long> pagesByFamily(Segment segment) throws IOException {
         var found = new LinkedHashMap<Long, Long>();
         forEachRecord(
@@ -281,7 +307,7 @@ final class Compactor {
                     return; // The index knows the sectors of the remaining records.
                 }
                 if (record == null) {
-                    // Punched ranges are long.
+                    // Search for the next magic number, because a punched range is long.
                     offset = scanner.nextMagic(offset + RecordCodec.ALIGNMENT);
                 } else {
                     action.accept(record);
@@ -299,7 +325,8 @@ final class Compactor {
     }
 
     /**
-     * Short runs go into one record, because each record is applied to all members of the family.
+     * Copies a chunk's sectors out of a segment. Short runs are combined into one record, because
+     * each record is applied to all members of the family.
      */
     private void copyChunk(Segment segment, long family, long chunk, long pages)
             throws IOException, InterruptedException {
@@ -355,7 +382,8 @@ final class Compactor {
             }
             if (!good.isEmpty()) {
                 var move = LogRecord.move(family, good, sources.build().toArray());
-                // Otherwise a new copy could get the old locations behind the MOVE.
+                // Without the lock, a new copy of the chunk could inherit the old locations after
+                // the MOVE.
                 synchronized (families.lock(family)) {
                     long _ = commit.appendRetained(move, good);
                     for (long member : families.members(family).toArray()) {
@@ -369,7 +397,10 @@ final class Compactor {
         }
     }
 
-    /** Reads a piece into the bytes. Returns its good sectors, and marks the others as damaged. */
+    /**
+     * Reads a piece into {@code bytes}. Returns its intact sectors, and marks the others as
+     * damaged.
+     */
     private List<ValueRun> readGood(Segment segment, long chunk, Piece piece, PayloadBuffer bytes)
             throws SegmentUnavailableException {
         int first = piece.run().first();
@@ -401,7 +432,10 @@ final class Compactor {
         return good;
     }
 
-    /** A part of a disk that cannot be read does not stop the node: other replicas have it. */
+    /**
+     * Reads from a segment, and returns false on a read error. An unreadable part of the disk does
+     * not stop the node, because other replicas have the data.
+     */
     static boolean isReadable(Segment segment, ByteBuffer target, long location)
             throws SegmentUnavailableException {
         try {
@@ -470,7 +504,10 @@ final class Compactor {
         }
     }
 
-    /** Under the family's lock no sector passes from a member that is not read yet to a new one. */
+    /**
+     * Marks the sectors that any member of a family uses in a segment. The family's lock prevents a
+     * member that has not been scanned yet from passing its sectors to a new member.
+     */
     private void markLive(long family, long pages, Segment segment, BitSet live) {
         synchronized (families.lock(family)) {
             families.members(family)
@@ -483,7 +520,7 @@ final class Compactor {
         }
     }
 
-    /** Marks the locations of runs, in units in which records are aligned. */
+    /** Marks the locations of runs as live, with one bit for each unit of record alignment. */
     private static void markLive(long[] words, BitSet live) {
         for (int i = 0; i < words.length / RunWords.WORDS; i++) {
             long location = LogPosition.offset(RunWords.location(words, i));

@@ -2,11 +2,16 @@ package org.keelfs.node.store;
 
 import java.util.concurrent.TimeUnit;
 
-/** Counts the reads of the store's log that the disk answered with an error. Thread-safe. */
+/**
+ * Counts I/O errors on reads of the store's log, in order to detect a failing disk. Thread-safe.
+ */
 public final class DiskErrors {
-    /* A good drive loses a single sector now and then: one for some ten TB that are read. The store marks what it could
-     * not read, and does not read this location again. So a good drive causes few errors in a round of the scrubber. A drive
-     * that dies returns errors at many locations within hours. */
+    /*
+     * A healthy drive occasionally loses a single sector, about one per some ten TB read. The
+     * store marks what it could not read and does not read that location again, so a healthy drive
+     * causes few errors in one pass of the scrubber. A failing drive returns errors at many
+     * locations within hours.
+     */
     static final int FAILING_ERRORS = 10;
     static final long FAILING_NS = TimeUnit.DAYS.toNanos(1);
 
@@ -16,7 +21,7 @@ public final class DiskErrors {
     private long count;
     private boolean failing;
 
-    /** A read failed at this time of {@link System#nanoTime}. */
+    /** Records a failed read. The time is a value of {@link System#nanoTime}. */
     synchronized void onError(long nowNs) {
         times[(int) (count % FAILING_ERRORS)] = nowNs;
         count++;

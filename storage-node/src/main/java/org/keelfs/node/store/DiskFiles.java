@@ -14,7 +14,10 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.OpenFiles;
 import org.keelfs.base.StallWatch;
 
-/** A directory of the local file system. */
+/**
+ * Implements {@link StoreFiles} on a directory of the local file system, and tracks read errors and
+ * stalled I/O calls.
+ */
 public final class DiskFiles implements StoreFiles {
     private final Path directory;
     private final HolePuncher puncher;
@@ -32,7 +35,7 @@ public final class DiskFiles implements StoreFiles {
         return errors;
     }
 
-    /** The running reads, writes and syncs. */
+    /** Tracks the reads, writes and syncs in progress. */
     public StallWatch calls() {
         return calls;
     }
@@ -103,7 +106,10 @@ public final class DiskFiles implements StoreFiles {
         return fileSystem().getTotalSpace();
     }
 
-    /** Looked up once: the JDK reads the table of all mounts for it, and event loops ask too. */
+    /**
+     * Returns the file system of the directory. The result is cached because the JDK reads the
+     * whole mount table to find it, and event loops call this too.
+     */
     private FileStore fileSystem() throws IOException {
         FileStore known = fileSystem;
         if (known == null) {
@@ -135,7 +141,7 @@ public final class DiskFiles implements StoreFiles {
             try (var _ = calls.begin()) {
                 return channel.read(buffer, offset);
             } catch (ClosedChannelException e) {
-                throw e; // The node stops.
+                throw e; // The node is shutting down.
             } catch (IOException e) {
                 errors.onError(System.nanoTime());
                 throw e;

@@ -6,14 +6,15 @@ import java.util.NavigableSet;
 import java.util.stream.LongStream;
 
 /**
- * The index by families, as the maintenance of the store sees it (decision 0126). A family is a
- * chunk and its copies, and has the id of that chunk. Most families have one member. Only members
- * of the family in a record's header have the record's stored sectors. Any thread.
+ * A view of the sector index by family, for the store's maintenance tasks, which must know which
+ * chunks share stored sectors (decision 0126). A family is a chunk and its copies, and has the id
+ * of that chunk. Most families have one member. Only members of the family named in a record's
+ * header refer to that record's stored sectors. May be called from any thread.
  */
 public interface FamilyIndex {
     /**
-     * The monitor of a family. No copy gets the sectors of its origin while a thread holds it. Take
-     * it before the lock of a chunk.
+     * Returns the monitor of a family. While a thread holds it, no copy can inherit the sectors of
+     * its origin. Take it before the lock of a chunk.
      */
     Object lock(long family);
 
@@ -35,7 +36,8 @@ public interface FamilyIndex {
     long[] runs(long family, long chunk);
 
     /**
-     * The same for the runs, in place or staged, whose bytes are in this segment.
+     * Returns a chunk's runs, in place or staged, whose bytes are in the given segment, as {@link
+     * RunWords}. Empty if the chunk is not of this family.
      *
      * @param pages a mask of {@link RunWords#page}; runs of other pages may be left out
      */
@@ -44,20 +46,29 @@ public interface FamilyIndex {
     /** Applies a MOVE that is in the log to one member. The caller holds the family's lock. */
     void relocate(long chunk, LogRecord move);
 
-    /** For each segment the sectors that got one more sharer since the last call. */
+    /**
+     * Returns, for each segment, the number of sectors that became shared by one more chunk since
+     * the last call.
+     */
     Map<Integer, Long> takeSharedCounts();
 
-    /** Chunks with bytes from other nodes that a relative may have too, ascending. */
+    /**
+     * Returns, in ascending order, the chunks that received data from other nodes which another
+     * member of their family may already store.
+     */
     NavigableSet<Long> unmerged();
 
-    /** Position of the last record that brought such bytes, or 0. */
+    /**
+     * Returns the log position of the last record that added the chunk to {@link #unmerged}, or 0.
+     */
     long unmergedAt(long chunk);
 
     /**
-     * Gives a chunk the locations of its relatives, where it still has its own ones. On the
-     * maintenance thread.
+     * Deduplicates a chunk by pointing it at the locations of equal sectors in other members of its
+     * family, wherever it still uses its own locations. Called on the maintenance thread.
      *
-     * @param unmergedAt from before the comparison; the chunk stays unmerged if more has come since
+     * @param unmergedAt the value of {@link #unmergedAt} before the comparison; the chunk stays
+     *     unmerged if more data has arrived since
      */
     void merge(long family, long chunk, long unmergedAt, List<CommonRun> equal);
 }

@@ -19,21 +19,23 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Appends records to the log and makes them durable, with one sync for all that wait. A record gets
- * its position at once; actions that depend on it wait with {@link #onDurable}.
+ * Appends records to the log and makes them durable, using one sync for all waiting records so that
+ * concurrent requests share its cost. A record gets its log position immediately; actions that
+ * depend on its durability wait with {@link #onDurable}.
  *
- * <p>Two committers take their steps from {@link CommitQueue}: one writes while the other syncs. A
- * committer that has written also syncs if no sync runs, so a single request meets only one of
- * them. A caller that is alone commits itself if the disk is quick.
+ * <p>Two committer threads take their steps from {@link CommitQueue}, so that one can write while
+ * the other syncs. A committer that has written also syncs if no sync is running, so a single
+ * request involves only one of them. If a caller is the only one waiting and the disk is fast, it
+ * commits on its own thread.
  *
- * <p>Guarded by {@code lock}, which is never held during a call to the disk.
+ * <p>Guarded by {@code lock}, which is never held during disk I/O.
  */
 public final class GroupCommit implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(GroupCommit.class);
 
     /**
-     * After this quiet time a mark in the log proves what was durable. Longer than a pause under
-     * load.
+     * Idle time after which a commit mark is appended, which proves to recovery what was durable.
+     * It is longer than the pauses that occur under load.
      */
     private static final long MARK_DELAY_NS = 5_000_000;
 
@@ -58,7 +60,7 @@ public final class GroupCommit implements AutoCloseable {
     @GuardedBy("lock")
     private boolean closed;
 
-    /** Time of the last commit, or 0 while the log ends with a mark. */
+    /** Time of the last commit, or 0 while the log ends with a commit mark. */
     @GuardedBy("lock")
     private long unmarkedSinceNs;
 
@@ -78,7 +80,7 @@ public final class GroupCommit implements AutoCloseable {
      * @param durable position up to which the recovered log is durable
      * @param inFlightBytesMax limit of bytes that are appended but not durable; see {@link
      *     #hasRoom}
-     * @param onFatal called once when a write or sync fails; nothing is answered after that
+     * @param onFatal called once when a write or sync fails; no request gets a reply after that
      */
     GroupCommit(
             SegmentLog log,
@@ -98,7 +100,7 @@ public final class GroupCommit implements AutoCloseable {
     /**
      * Appends a record. The order of calls is the order of the log. Never waits for the disk.
      *
-     * @param payload its stored sectors; the log takes over one count of each
+     * @param payload its stored sectors; the log takes ownership of one reference to each buffer
      * @return the record's position
      */
     public long append(LogRecord record, PayloadBuffer... payload) {
@@ -114,7 +116,10 @@ public final class GroupCommit implements AutoCloseable {
         }
     }
 
-    /** Appends a record, and takes one more count of each payload. */
+    /**
+     * Appends a record and retains each payload buffer, so that the caller keeps its own
+     * references.
+     */
     public long appendRetained(LogRecord record, List<ValueRun> values) {
         PayloadBuffer[] payload = LogRecord.payload(values);
         for (var buffer : payload) {
@@ -152,9 +157,10 @@ public final class GroupCommit implements AutoCloseable {
     }
 
     /**
-     * Runs the action when the log is durable up to the position: now and on this thread if it is
-     * already durable or quick to sync, otherwise on a committer's thread, where it must not block.
-     * The action never runs if the store fails before. Not for threads that are interrupted.
+     * Runs the action when the log is durable up to the position: immediately on this thread if the
+     * log is already durable or can be synced quickly, otherwise on a committer thread, where it
+     * must not block. The action never runs if the store fails first. Must not be called from a
+     * thread that may be interrupted.
      */
     public void onDurable(long position, Runnable action) {
         if (position > queue.durable()) {
@@ -163,7 +169,10 @@ public final class GroupCommit implements AutoCloseable {
         afterCommit(position, action);
     }
 
-    /** The same, but this thread never calls the disk. */
+    /**
+     * Runs the action when the log is durable up to the position. Unlike {@link #onDurable}, this
+     * never performs disk I/O on the calling thread.
+     */
     public void afterCommit(long position, Runnable action) {
         if (position > queue.durable()) {
             lock.lock();
@@ -183,8 +192,8 @@ public final class GroupCommit implements AutoCloseable {
     }
 
     /**
-     * Commits on this thread, unless others wait too or the disk is slow. Waking the committer, and
-     * the event loop for the reply, costs more than a quick sync.
+     * Commits on this thread, unless others are waiting too or the disk is slow. Waking the
+     * committer, and then the event loop for the reply, costs more than a fast sync.
      */
     private void commitAlone() {
         if (!log.syncsQuickly()) {
@@ -204,8 +213,8 @@ public final class GroupCommit implements AutoCloseable {
     }
 
     /**
-     * Waits until the log is durable up to the position. A committer commits: an interrupt of this
-     * thread would close the log's file.
+     * Waits until the log is durable up to the position. The I/O is left to a committer thread,
+     * because an interrupt of this thread would close the log's file.
      */
     public void awaitDurable(long position) throws InterruptedException {
         var done = new CountDownLatch(1);
@@ -218,7 +227,8 @@ public final class GroupCommit implements AutoCloseable {
     /** Whether this many more bytes stay within the limit of bytes in flight. */
     public boolean hasRoom(long moreBytes) {
         long now = inFlightBytes.get();
-        // One frame always passes. Otherwise a limit below its size would stop everything.
+        // A single frame is always admitted, because otherwise a limit below its size would block
+        // all writes.
         return now == 0 || now + moreBytes <= inFlightBytesMax;
     }
 
@@ -247,7 +257,7 @@ public final class GroupCommit implements AutoCloseable {
         return inFlightBytes.get();
     }
 
-    /** Times of all commits since the start. */
+    /** Latencies of all commits since the start. */
     public LatencyHistogram commits() {
         return commits;
     }
@@ -331,7 +341,8 @@ public final class GroupCommit implements AutoCloseable {
     }
 
     /**
-     * @param byCaller whether this thread is no committer, and so does not take the next step
+     * @param byCaller whether this is a caller's thread rather than a committer, and so will not
+     *     take the next step
      */
     private void perform(CommitQueue.Work work, boolean byCaller) {
         try {
@@ -435,7 +446,7 @@ public final class GroupCommit implements AutoCloseable {
         stepEnded.signalAll();
     }
 
-    /** Makes all appended records durable, adds a mark, and ends the committers. */
+    /** Makes all appended records durable, adds a commit mark, and stops the committers. */
     @Override
     public void close() {
         lock.lock();

@@ -56,7 +56,10 @@ public final class HolePuncher {
                                 ValueLayout.JAVA_LONG));
     }
 
-    /** Punches out the range. After one refusal by the file system this does nothing. */
+    /**
+     * Punches a hole over the range. Once the file system has rejected a call, later calls do
+     * nothing.
+     */
     public void punch(Path file, long offset, long length) throws IOException {
         if (refused || length <= 0) {
             return;

@@ -1,9 +1,10 @@
 package org.keelfs.node.store;
 
 /**
- * Locations in the log as one ascending number: segment number in the high 32 bits, byte offset in
- * the segment's file in the low 32. The <em>position</em> of a record is the location right behind
- * it. The log is durable up to a position when everything in front of it is durable.
+ * Encodes a location in the log as one ascending number: the segment number in the high 32 bits,
+ * and the byte offset in the segment's file in the low 32. The <em>position</em> of a record is the
+ * location just after its end. The log is durable up to a position when everything before that
+ * position is durable.
  */
 public final class LogPosition {
     private LogPosition() {}

@@ -12,12 +12,13 @@ import org.keelfs.register.ReplicaState;
 import org.keelfs.register.ValueRun;
 
 /**
- * One record of the log: a {@link ReplicaRecord}, or a record of the store itself. When the record
- * has its location, it also has the locations of its stored sectors. The index applies the same
- * class when a record is appended and when it is replayed. Not changed after {@link #locationAt}.
+ * The in-memory form of a log record, which is either a {@link ReplicaRecord} or a record of the
+ * store itself. Assigning the record a location in the log also determines the locations of its
+ * stored sectors. The index applies this one class both when a record is appended and when it is
+ * replayed during recovery. Not changed after {@link #locationAt}.
  */
 public final class LogRecord {
-    /** Kind of a record. The ordinals are the numbers on disk: append only. */
+    /** Kind of a record. The ordinals are stored on disk, so add new constants only at the end. */
     public enum Kind {
         STATE,
         PUT,
@@ -30,20 +31,26 @@ public final class LogRecord {
          * Compaction: new locations for stored sectors, in all chunks of the family that have them.
          */
         MOVE,
-        /** Proves what was durable, and nothing else. */
+        /** Carries no data, and only proves to recovery how much of the log was durable. */
         COMMIT_MARK,
         UNSTAGE,
-        /** A tombstone that names a pack. The epoch and the digest of the record hold the name. */
+        /**
+         * A tombstone that refers to an erasure-coded chunk (pack). The epoch and digest fields of
+         * the record hold the pack's name.
+         */
         PACKED,
         /**
-         * All runs of a copy, with the locations of its origin. The record needs no origin at
-         * replay.
+         * Lists all runs of a copied chunk, with the locations used by its origin, so that replay
+         * does not need the origin.
          */
         SHARE,
-        /** Some runs of a chunk, with the locations where a relative has the same bytes. */
+        /**
+         * Points some runs of a chunk at the locations where another member of its family stores
+         * the same bytes.
+         */
         MERGE;
 
-        /** Whether the runs name stored sectors of earlier records. */
+        /** Whether the runs refer to stored sectors of earlier records. */
         boolean hasLocations() {
             return this == SHARE || this == MERGE;
         }
@@ -86,7 +93,10 @@ public final class LogRecord {
         this.sectorCount = kind.hasLocations() ? 0 : sectors;
     }
 
-    /** A record of the register state machine. {@link #payload} returns its payload separately. */
+    /**
+     * Converts a record of the register state machine. {@link #payload} returns its payload
+     * separately.
+     */
     public static LogRecord of(ReplicaRecord record) {
         return switch (record) {
             case ReplicaRecord.State r ->
@@ -109,7 +119,7 @@ public final class LogRecord {
     }
 
     /**
-     * Stored sectors of a family at a new location.
+     * Creates a MOVE record, which stores sectors of a family at a new location.
      *
      * @param sources the old location of each value
      */
@@ -117,7 +127,7 @@ public final class LogRecord {
         return new LogRecord(Kind.MOVE, family, NO_STATE, 0, words(values), sources);
     }
 
-    /** A SHARE or a MERGE. The runs have their locations. */
+    /** Creates a SHARE or MERGE record. The runs must already contain their locations. */
     public static LogRecord ofRuns(Kind kind, long chunk, ReplicaState state, long[] runs) {
         Invariant.check(kind.hasLocations(), "%s names locations", kind);
         return new LogRecord(kind, chunk, state, 0, runs);
@@ -206,17 +216,23 @@ public final class LogRecord {
         return chunk;
     }
 
-    /** The family of the chunk after this record. Only its members may have the stored sectors. */
+    /**
+     * The family of the chunk after this record. Only its members may refer to the record's stored
+     * sectors.
+     */
     public long family() {
         return family;
     }
 
-    /** Sets the family, before the record is appended. It is the chunk's own id otherwise. */
+    /**
+     * Sets the family, which defaults to the chunk's own id. Must be called before the record is
+     * appended.
+     */
     public void setFamily(long family) {
         this.family = family;
     }
 
-    /** Of a MOVE: the old location of run {@code i}. */
+    /** For a MOVE record, the old location of run {@code i}. */
     public long source(int i) {
         return sources[i];
     }
@@ -245,7 +261,10 @@ public final class LogRecord {
         return runCount;
     }
 
-    /** Whether the record may put a {@link LostSector} in place, also one that was staged. */
+    /**
+     * Whether the record may put a {@link LostSector} in place, including one that was staged
+     * earlier.
+     */
     public boolean mayBringLoss() {
         boolean may = kind == Kind.INSTALL;
         for (int i = 0; i < runCount; i++) {
@@ -254,7 +273,7 @@ public final class LogRecord {
         return may;
     }
 
-    /** Number of stored sectors behind the header. */
+    /** Number of stored sectors that follow the header. */
     public int sectorCount() {
         return sectorCount;
     }

@@ -12,12 +12,12 @@ import org.keelfs.model.SectorRun;
 import org.keelfs.register.ValueRun;
 
 /**
- * A stored sector that stands for one whose bytes are lost. Healing carries it with the sector's
- * timestamp, so the rest of the chunk can move. The receiver marks the sector as damaged: reads
- * fail, and a good copy can still repair it.
+ * A placeholder for a stored sector whose bytes are lost. Healing transfers it with the sector's
+ * timestamp, so that one lost sector does not prevent the rest of the chunk from being copied. The
+ * receiver marks the sector as damaged: reads of it fail, and an intact copy can still repair it.
  */
 public final class LostSector {
-    /** In the place of the first bytes of the ciphertext. */
+    /** Marker that replaces the first bytes of the ciphertext. */
     private static final byte[] MARK =
             "KEELFS: THIS SECTOR IS LOST.".getBytes(StandardCharsets.US_ASCII);
 
@@ -36,14 +36,17 @@ public final class LostSector {
                 .array();
     }
 
-    /** Replaces the stored sectors [from, end) behind the buffer's position. */
+    /**
+     * Overwrites the stored sectors [from, end), counted from the buffer's position, with the
+     * placeholder.
+     */
     public static void fill(ByteBuffer sectors, int from, int end) {
         for (int i = from; i < end; i++) {
             sectors.put(sectors.position() + i * Payload.STORED_SECTOR_BYTES, STORED);
         }
     }
 
-    /** Whether a value of {@link #split} has lost sectors. */
+    /** Whether a value returned by {@link #split} consists of lost sectors. */
     public static boolean isLost(ValueRun value) {
         return isLost(value, 0);
     }

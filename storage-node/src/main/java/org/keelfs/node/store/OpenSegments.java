@@ -13,17 +13,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The open files of the log: the segment being written, and complete segments that were read
- * lately. When there are too many, unused files are closed. Thread-safe: one lock, never held
- * during a call to the disk.
+ * A cache of open segment files, needed because a log can have far more segments than the process
+ * has file descriptors. It holds the segment being written and recently read complete segments, and
+ * closes unused files when there are too many. Thread-safe: one lock, never held during disk I/O.
  */
 final class OpenSegments {
     private static final Logger LOG = LoggerFactory.getLogger(OpenSegments.class);
 
     /**
-     * Files to keep open. A node of 10 TB has 160,000 segments, and a process may often have only
-     * 4096 open files, sockets included. Reading from another segment costs one open(2) and
-     * close(2) more: microseconds, beside its read of the disk.
+     * Number of files to keep open. A node of 10 TB has 160,000 segments, and a process is often
+     * limited to 4096 open files, sockets included. A cache miss costs an extra open(2) and
+     * close(2), which take microseconds in addition to the disk read.
      */
     static final int OPEN_MAX = Math.min(1024, OpenFiles.MAX / 4);
 
@@ -74,7 +74,7 @@ final class OpenSegments {
                 number, OpenFiles.patiently(() -> openOrCloseIdle(name, () -> files.open(name))));
     }
 
-    /** Opens the file of a segment for reading. The caller holds the segment. */
+    /** Opens the file of a segment for reading. The caller must hold a reference to the segment. */
     Open use(int number) throws IOException {
         Open known = known(number);
         if (known != null) {
@@ -156,7 +156,7 @@ final class OpenSegments {
         return taken;
     }
 
-    /** The segment has no holder any more. */
+    /** Closes the file of a segment whose last reference has been released. */
     void forget(int number) {
         @Nullable Open known;
         synchronized (this) {
@@ -167,7 +167,10 @@ final class OpenSegments {
         }
     }
 
-    /** Errors do not matter: everything that counts was synced, or the file was only read. */
+    /**
+     * Closes a file and only logs errors, because either all data that matters was synced or the
+     * file was only read.
+     */
     private static void close(StoreFile file) {
         try {
             file.close();

@@ -3,9 +3,9 @@ package org.keelfs.node.store;
 import java.nio.ByteBuffer;
 
 /**
- * Runs with their locations in few bytes, for SHARE and MERGE records. Each word is the difference
- * to the same word of the run before, as a zigzag varint. A chunk that was written at random takes
- * about 12 bytes for each sector, and never more than 50.
+ * A compact encoding of runs with their locations, for SHARE and MERGE records. Each word is stored
+ * as its difference from the corresponding word of the previous run, as a zigzag varint. A chunk
+ * that was written at random takes about 12 bytes for each sector, and never more than 50.
  */
 final class PackedRuns {
     private static final int DIGIT_BITS = 7;
@@ -34,7 +34,7 @@ final class PackedRuns {
         }
     }
 
-    /** The checksum of the bytes must be right. */
+    /** Decodes runs. The caller must have verified the checksum of the bytes. */
     static long[] decode(ByteBuffer in, int runCount) {
         long[] words = new long[runCount * RunWords.WORDS];
         for (int at = 0; at < words.length; at++) {
@@ -61,8 +61,8 @@ final class PackedRuns {
     }
 
     /**
-     * Swaps the halves of word 0: neighbouring runs differ in the first sector, and less often in
-     * the count.
+     * Swaps the halves of word 0 to keep the difference small, because neighbouring runs differ in
+     * the first sector, and less often in the count.
      */
     private static long turned(long word, int at) {
         return at % RunWords.WORDS == 0 ? Long.rotateLeft(word, Integer.SIZE) : word;

@@ -102,7 +102,7 @@ final class RecordCodec {
         return (int) aligned;
     }
 
-    /** Writes the header at the buffer's position and moves the position behind it. */
+    /** Writes the header at the buffer's position and advances the position past it. */
     void encodeHeader(LogRecord record, long durable, ByteBuffer out) {
         int start = out.position();
         int headerBytes = headerBytes(record);
@@ -162,8 +162,9 @@ final class RecordCodec {
     }
 
     /**
-     * The record whose complete header starts at the buffer's position, or null when there is none.
-     * The buffer's position must be this location of the log; it does not move.
+     * Decodes the record whose complete header starts at the buffer's position, or returns null if
+     * there is none. The buffer's position must correspond to {@code location} in the log, and is
+     * not changed.
      */
     @Nullable LogRecord decodeHeader(long location, ByteBuffer in) {
         int headerBytes = peekHeaderBytes(in);
@@ -235,7 +236,7 @@ final class RecordCodec {
         return runs;
     }
 
-    /** Writes a segment's header at the buffer's position and moves the position behind it. */
+    /** Writes a segment's header at the buffer's position and advances the position past it. */
     void encodeSegmentHeader(int segment, long previousEnd, ByteBuffer out) {
         int start = out.position();
         out.order(ByteOrder.LITTLE_ENDIAN);

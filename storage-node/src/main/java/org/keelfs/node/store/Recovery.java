@@ -12,19 +12,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reads the log from the last checkpoint on and decides which records count (DESIGN, "Storage
- * node").
+ * Replays the log from the last checkpoint when a store is opened (DESIGN, "Storage node"). It has
+ * to distinguish a tail that was torn by a crash, which can be discarded, from damage to data that
+ * was already acknowledged.
  *
  * <p>The first pass finds every complete record, every bad location, and the highest position that
- * is proven durable. Each record carries the durable position known when it was written, and an
- * idle log adds a mark. A bad location below the proven position is damage: acknowledged data is
- * lost there. The first bad location at or above it is the torn end after a crash: the log is cut
- * there. A record below the proven position with a good header and some bad sectors loses only
- * these sectors.
+ * is proven durable. The proof comes from the records: each carries the durable position known when
+ * it was written, and an idle log appends a commit mark. A bad location below the proven position
+ * is damage, meaning that acknowledged data is lost. The first bad location at or above it is the
+ * torn tail of a crash, and the log is truncated there. A record below the proven position with a
+ * valid header and some bad sectors loses only these sectors.
  *
- * <p>The second pass replays the records in log order, whatever their timestamps are. Records that
- * are kept but not proven are first written again in place and synced. After a failed sync the
- * system may show bytes that it will never write to the disk unless they are written again.
+ * <p>The second pass replays the records in log order, regardless of their timestamps. Records that
+ * are kept but not proven durable are first rewritten in place and synced, because after a failed
+ * sync the operating system may return bytes that it will never write to the disk unless they are
+ * written again.
  */
 final class Recovery {
     private static final Logger LOG = LoggerFactory.getLogger(Recovery.class);
@@ -98,7 +100,8 @@ final class Recovery {
             LOG.info("torn tail of the log cut at {}", LogPosition.describe(cut));
             cutAt(cut);
         }
-        // This comes before the index: the index may reach the disk earlier than the next sync.
+        // This must precede the replay into the index, because the index may reach the disk before
+        // the next sync of the log.
         rewriteUnproven();
         int replayed = replay(cut, replay);
         int next = sizes.isEmpty() ? 1 : sizes.lastKey() + 1;
@@ -166,7 +169,8 @@ final class Recovery {
     private int replay(long cut, Consumer<LogRecord> replay) throws IOException {
         int replayed = 0;
         int i = 0;
-        // A segment behind the cut is deleted. Opening its file would create it again.
+        // Segments after the truncation point have been deleted, and opening one would create its
+        // file again.
         while (i < foundCount && found[i] < cut) {
             int number = LogPosition.segment(found[i]);
             try (var file = files.open(Segment.name(number))) {
@@ -192,7 +196,7 @@ final class Recovery {
     }
 
     /**
-     * Removes everything from this location on. The last file goes first, so that a crash leaves no
+     * Truncates the log at this location. The last file is deleted first, so that a crash leaves no
      * gap.
      */
     private void cutAt(long cut) throws IOException {

@@ -48,7 +48,7 @@ public final class RunWords {
         words[at + 4] = location;
     }
 
-    /** Word 0. */
+    /** Builds word 0 of a run. */
     public static long header(int first, int count, boolean hole, boolean damaged) {
         return ((long) first << 32)
                 | ((long) count << FLAG_BITS)
@@ -97,7 +97,7 @@ public final class RunWords {
         words[i * WORDS + 4] = location;
     }
 
-    /** Holes and damaged sectors have no bytes. */
+    /** Whether run {@code i} has readable data, that is, it is neither a hole nor damaged. */
     public static boolean hasBytes(long[] words, int i) {
         return !isHole(words, i) && !isDamaged(words, i);
     }
@@ -113,7 +113,7 @@ public final class RunWords {
         return Math.min(sector / PAGE_SECTORS, Long.SIZE - 1);
     }
 
-    /** The pages that have sectors of these runs, one bit each. */
+    /** Returns a mask with one bit for each index page that contains sectors of these runs. */
     static long pages(long[] words) {
         long pages = 0;
         for (int i = 0; i < words.length / WORDS; i++) {

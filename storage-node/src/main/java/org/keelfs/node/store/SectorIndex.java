@@ -4,53 +4,58 @@ import java.util.function.LongConsumer;
 import org.keelfs.register.NonVoting;
 
 /**
- * The index as the store sees it. The index knows the locations of each chunk's sectors. Records
- * are applied in log order for each chunk. The index knows the last record that it has of each
- * chunk, and skips older ones.
+ * The store's interface to the index, which maps each chunk's sectors to their locations in the
+ * log. Records are applied in log order for each chunk. The index remembers the last record that it
+ * has applied to each chunk and skips older ones, so that replaying a record twice is harmless.
  */
 public interface SectorIndex extends AutoCloseable {
     /** Position up to which the index on disk has everything, or 0 before the first checkpoint. */
     long checkpointPosition();
 
-    /** Reads the whole table before any replay, and passes on every live sector. */
+    /** Reads the whole table before any replay, and reports every live sector to the listener. */
     void load(LiveBytes live);
 
     /** Applies a record during recovery. */
     void replay(LogRecord record);
 
-    /** Recovery has ended. Appends may now come from any thread. */
+    /** Signals that recovery is complete. Appends may now come from any thread. */
     void start(GroupCommit commit, LiveBytes live);
 
     /**
-     * Marks that every chunk has lost acknowledged data (R12). A marked chunk keeps its promise and
-     * answers nothing.
+     * Marks every chunk as having lost acknowledged data (R12). A marked chunk keeps its promise
+     * but serves no requests.
      */
     void markAllDamaged() throws InterruptedException;
 
-    /** Seals before this epoch do not count (R12); 0 for none. */
+    /**
+     * Sets the epoch before which this store's seals are not valid (R12); 0 means that there is no
+     * such epoch.
+     */
     void setNonVoting(NonVoting nonVoting);
 
     /** The chunks that may share stored sectors. */
     FamilyIndex families();
 
-    /** Waits until the index is within its budget of memory. The caller holds no chunk's lock. */
+    /**
+     * Waits until the index is within its memory budget. The caller must not hold any chunk's lock.
+     */
     void awaitRoom() throws InterruptedException;
 
     /**
-     * Marks unreadable sectors at this location. Returns false when the sectors have moved
-     * meanwhile.
+     * Marks the sectors at this location as unreadable. Returns false if they have been relocated
+     * in the meantime.
      */
     boolean markDamaged(long chunk, int first, int sectorCount, long location);
 
     /**
-     * Passes all chunks, ascending and without a lock over all of them. Some may be deleted
-     * meanwhile.
+     * Calls the action for every chunk in ascending order, without a global lock. Chunks may be
+     * deleted concurrently.
      */
     void forEachChunk(LongConsumer action);
 
     /**
-     * Writes the changes to the table on disk, so that recovery starts later. Returns where it
-     * would start.
+     * Writes the changes to the table on disk, so that recovery has less of the log to replay.
+     * Returns the position at which recovery would start.
      */
     long checkpoint() throws InterruptedException;
 

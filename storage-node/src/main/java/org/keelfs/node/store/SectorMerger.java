@@ -10,25 +10,29 @@ import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
 
 /**
- * Makes relatives share their sectors again after healing, catching up or a repair. A chunk gets
- * all its bytes from other nodes first. It then takes the location of each sector that a relative
- * has with the same timestamp and the same bytes, and compaction frees its own copy. The bytes are
- * compared because a client chooses timestamps: the writer of a copy must not change a snapshot.
+ * Restores the sharing of sectors between members of a family (relatives) after healing, catching
+ * up or a repair, in which a chunk receives its own copy of the data from other nodes. The merger
+ * points the chunk at each sector that a relative stores with the same timestamp and the same
+ * bytes, so that compaction can free the duplicate. The bytes are compared because clients choose
+ * timestamps, and the writer of a copy must not be able to change a snapshot.
  *
  * <p>Confined to the maintenance thread, so no space is freed between the comparison and the MERGE.
  */
 final class SectorMerger {
 
     /**
-     * Older relatives that are compared, and younger ones. In a chain of snapshots the nearest one
-     * has all that is common.
+     * Maximum number of older relatives, and of younger ones, to compare with. In a chain of
+     * snapshots, the nearest relative has all the common sectors.
      */
     private static final int RELATIVES_MAX = 4;
 
     /** Sectors compared at a time. */
     private static final int SECTORS_MAX = 64;
 
-    /** After this time the rest is left for the next run, because checkpoints wait. */
+    /**
+     * Time limit for one run. The rest is left for the next run, because checkpoints have to wait
+     * for it.
+     */
     private static final long RUN_NS = 1_000_000_000;
 
     private final SegmentLog log;
@@ -80,7 +84,10 @@ final class SectorMerger {
         families.merge(family, chunk, unmergedAt, equal);
     }
 
-    /** An unmerged relative is left out. It takes the locations of this chunk in its turn. */
+    /**
+     * Selects the relatives to compare with. An unmerged relative is skipped, because it will adopt
+     * this chunk's locations when it is merged itself.
+     */
     private LongStream merged(LongStream relatives) {
         return relatives.filter(chunk -> !families.unmerged().contains(chunk)).limit(RELATIVES_MAX);
     }
@@ -122,7 +129,10 @@ final class SectorMerger {
         return parts;
     }
 
-    /** Unreadable sectors stay as they are, for the scrubber. */
+    /**
+     * Reads sectors, and returns false if they are unreadable. Such sectors are left for the
+     * scrubber.
+     */
     private boolean read(long location, ByteBuffer target) throws SegmentUnavailableException {
         Segment segment = log.segment(LogPosition.segment(location));
         return segment != null && Compactor.isReadable(segment, target, location);

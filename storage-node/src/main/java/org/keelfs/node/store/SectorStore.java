@@ -14,16 +14,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * An open store: log, committers, index, and the maintenance thread that writes checkpoints and
- * frees space. Any thread.
+ * The storage engine of a node, which keeps sectors in an append-only log and finds them through an
+ * index. The constructor runs crash recovery. An open store owns the log, the committer threads,
+ * the index, and the maintenance thread that writes checkpoints and reclaims space. May be called
+ * from any thread.
  */
 public final class SectorStore implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SectorStore.class);
 
     /**
-     * After this many appended bytes a writer checks the free space of the disk again. Other
-     * processes write to the disk too, for example the nodes of a cluster on one state machine. A
-     * few times this number stays below the reserve.
+     * After this many appended bytes a writer checks the free space of the disk again, because
+     * other processes write to the disk too, for example the other nodes of a cluster on a single
+     * host. A small multiple of this number is still below the reserve.
      */
     private static final long LOOK_BYTES = 16 << 20;
 
@@ -55,11 +57,11 @@ public final class SectorStore implements AutoCloseable {
     private long checkpointPosition;
 
     /**
-     * Opens the store: counts this start, recovers the log and begins a new segment.
+     * Opens the store: increments its start counter, recovers the log and begins a new segment.
      *
      * @param index opened on the same store; closed with it
      * @param pool memory for moving sectors
-     * @param threads of the committers and of maintenance
+     * @param threads starts the committer and maintenance threads
      * @param onFatal called when the store has failed
      */
     public SectorStore(
@@ -166,12 +168,12 @@ public final class SectorStore implements AutoCloseable {
     }
 
     /**
-     * The metadata server knows this start. The information is durable when this returns; the node
-     * serves no call before.
+     * Records that the metadata server has registered this start. The information is durable when
+     * this returns, and the node serves no request before then.
      *
      * @param node number of this node
      * @param nonVoting the chunks for which this store has no vote (R12)
-     * @param registration its number
+     * @param registration number of the registration
      */
     public void registered(int node, NonVoting nonVoting, long registration) throws IOException {
         identity = identity.registered(files, node, nonVoting, registration);
@@ -197,7 +199,10 @@ public final class SectorStore implements AutoCloseable {
         return commit;
     }
 
-    /** Waits until a record of this size fits into memory. The caller holds no chunk's lock. */
+    /**
+     * Waits until there is buffer space for a record of this size. The caller must not hold any
+     * chunk's lock.
+     */
     public void awaitRoom(long bytes) throws InterruptedException {
         while (!commit.hasRoom(bytes)) {
             commit.awaitDurable(commit.appendedPosition());
@@ -205,7 +210,7 @@ public final class SectorStore implements AutoCloseable {
         index.awaitRoom();
     }
 
-    /** Whether this many bytes of sectors may be stored. The disk keeps a reserve. */
+    /** Whether this many bytes of sectors can be stored without using the disk's reserve. */
     public boolean hasSpace(long bytes) {
         if (commit.appendedBytes() - lookedAtBytes >= LOOK_BYTES) {
             try {
@@ -220,11 +225,11 @@ public final class SectorStore implements AutoCloseable {
     }
 
     /**
-     * Whether a SHARE of this size may be stored. It may use the reserve, except for the room of
-     * compaction: nobody can read a copy before its SHARE.
+     * Whether a SHARE record of this size may be stored. Because a copy cannot be read before its
+     * SHARE is stored, the record may use the reserve, except for the part kept for compaction.
      *
-     * @param needed the other replicas are no majority. The SHARE may then use most of that room
-     *     too
+     * @param needed whether the other replicas do not form a majority; the SHARE may then use most
+     *     of the part kept for compaction too
      */
     public boolean hasSpaceToShare(long bytes, boolean needed) {
         long kept =
@@ -239,7 +244,7 @@ public final class SectorStore implements AutoCloseable {
         return Math.max(0, fullAtBytes - commit.appendedBytes() - options.reserveBytes());
     }
 
-    /** Bytes of all sectors that count, with shared ones about once. */
+    /** Bytes of all live sectors, with shared sectors counted approximately once. */
     public long liveBytes() {
         return log.segments().stream().mapToLong(Segment::liveBytes).sum();
     }
@@ -250,7 +255,8 @@ public final class SectorStore implements AutoCloseable {
     }
 
     private void checkDiskSpace() throws IOException {
-        // The order matters: bytes written meanwhile may count twice, but never not at all.
+        // The order matters: bytes written concurrently may be counted twice, but are never
+        // missed.
         long appended = commit.appendedBytes();
         long written = appended - commit.inFlightBytes();
         fullAtBytes = written + files.usableBytes();
@@ -309,8 +315,8 @@ public final class SectorStore implements AutoCloseable {
     }
 
     /**
-     * Writes a checkpoint, then deletes the segments that were dead before it. On the maintenance
-     * thread, or before that runs.
+     * Writes a checkpoint, then deletes the segments that were dead before it. Called on the
+     * maintenance thread, or before that thread starts.
      */
     private void checkpoint() throws IOException, InterruptedException {
         var dead = compactor.deadSegments();
@@ -322,7 +328,7 @@ public final class SectorStore implements AutoCloseable {
     }
 
     /**
-     * Makes everything durable, writes a checkpoint and ends the threads. After a failure it only
+     * Makes everything durable, writes a checkpoint and stops the threads. After a failure it only
      * closes files.
      */
     @Override

@@ -7,9 +7,10 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * One file of the log with a reference count. The log holds one count while the segment belongs to
- * it, and each reader one while it reads. When the log has removed the segment, the last release
- * deletes the file. Any thread.
+ * One file of the log, reference-counted so that compaction cannot delete it while it is being
+ * read. The log holds one reference while the segment belongs to it, and each reader holds one
+ * while it reads. After the log has removed the segment, the last release deletes the file. May be
+ * used from any thread.
  */
 public final class Segment {
     private final int number;
@@ -26,15 +27,15 @@ public final class Segment {
     /** Set once, when the log removes the segment. */
     private volatile boolean retired;
 
-    /** End of the written bytes. The share of live bytes refers to it. */
+    /** End of the written bytes. The fraction of live bytes is relative to this. */
     private volatile int writtenBytes;
 
     /** Opens and deletes the files of segments. */
     interface Files {
-        /** Opens the file. The caller holds the segment. */
+        /** Opens the file. The caller must hold a reference to the segment. */
         OpenSegments.Open use(int number) throws IOException;
 
-        /** The segment has no holder any more. */
+        /** Called when the last reference to the segment has been released. */
         void onReleased(Segment segment) throws IOException;
     }
 
@@ -63,12 +64,12 @@ public final class Segment {
         return number;
     }
 
-    /** Adds a holder. Returns false when the file is deleted. */
+    /** Acquires a reference. Returns false if the file has been deleted. */
     public boolean retain() {
         return holders.getAndUpdate(n -> n == 0 ? 0 : n + 1) > 0;
     }
 
-    /** Removes a holder. */
+    /** Releases a reference. */
     public void release() {
         try {
             letGo();
@@ -84,7 +85,8 @@ public final class Segment {
     }
 
     /**
-     * Fills the buffer from an offset. The bytes must be durable, and the caller holds the segment.
+     * Fills the buffer from an offset. The bytes must be durable, and the caller must hold a
+     * reference to the segment.
      */
     public void readFully(ByteBuffer buffer, int offset) throws IOException {
         try (var open = use()) {
@@ -112,7 +114,10 @@ public final class Segment {
         return retired;
     }
 
-    /** The log removes the segment. The last release deletes the file. */
+    /**
+     * Releases the log's reference when the log removes the segment. The last release deletes the
+     * file.
+     */
     void retire() throws IOException {
         retired = true;
         letGo();
@@ -132,21 +137,25 @@ public final class Segment {
     }
 
     /**
-     * Bytes of stored sectors, once for each chunk that has them. Exact: the segment is dead at 0.
+     * Bytes of stored sectors, counted once for each chunk that refers to them. The value is exact,
+     * so the segment is dead when it is 0.
      */
     long referencedBytes() {
         return referencedBytes.get();
     }
 
-    /** At least this many bytes are dead. Dead bytes stay dead. On the maintenance thread. */
+    /**
+     * Records that at least this many bytes are dead. Dead bytes never become live again. Called on
+     * the maintenance thread.
+     */
     void noteDeadBytes(long bytes) {
         long known = deadBytes;
         deadBytes = Math.max(known, bytes);
     }
 
     /**
-     * An upper bound of the live bytes, with shared sectors once. It only decides when compaction
-     * pays.
+     * An upper bound on the live bytes, with shared sectors counted once. It is used only to decide
+     * whether compaction is worthwhile.
      */
     long liveBytes() {
         return Math.min(referencedBytes(), writtenBytes - deadBytes);

@@ -10,19 +10,26 @@ import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.model.Payload;
 
 /**
- * The files of the log. This class gives each record its location, writes batches of records and
- * finds segments. The lock of {@link GroupCommit} guards {@link #location}. One thread at a time
- * creates or writes, and one syncs, in the order that {@link CommitQueue} gives. Any thread may
- * find segments.
+ * The append-only log of a store, divided into segment files so that space can be reclaimed one
+ * file at a time. This class assigns each record its location, writes batches of records and looks
+ * up segments. The lock of {@link GroupCommit} guards {@link #location}. One thread at a time
+ * creates or writes, and one syncs, in the order given by {@link CommitQueue}. Any thread may look
+ * up segments.
  */
 public final class SegmentLog implements Segment.Files {
-    /** Room for the headers of one write call: the longest has a run for each of 16384 sectors. */
+    /**
+     * Buffer size for the record headers of one write call. The largest header has a run for each
+     * of 16384 sectors.
+     */
     private static final int HEADERS_BYTES = 1 << 20;
 
     /** Buffers of one gathering write: below Linux's limit of 1024. */
     private static final int BUFFERS_MAX = 512;
 
-    /** A sync that is quicker than a change of threads and back. */
+    /**
+     * A sync counts as quick if it takes less than this, the cost of switching to another thread
+     * and back.
+     */
     private static final long QUICK_SYNC_NS = 50_000;
 
     private static final ByteBuffer ZEROS = ByteBuffer.allocateDirect(RecordCodec.ALIGNMENT);
@@ -41,7 +48,7 @@ public final class SegmentLog implements Segment.Files {
     /** Buffers of the write in progress. */
     private int bufferCount;
 
-    /** Location behind the last record written. */
+    /** Location just after the last record written. */
     private long writtenEnd;
 
     /** The file of the segment that is being written. It changes only while no sync runs. */
@@ -50,14 +57,17 @@ public final class SegmentLog implements Segment.Files {
     /** The empty file of the next segment. */
     private OpenSegments.@Nullable Open next;
 
-    /** Time that a sync takes, smoothed. Not quick until measured. */
+    /**
+     * Moving average of the sync latency. It starts at a value that is not quick, until a sync has
+     * been measured.
+     */
     private volatile long syncNs = QUICK_SYNC_NS;
 
     /**
-     * The next record begins a new segment.
+     * Creates a log whose next record starts a new segment.
      *
      * @param end position at which the recovered log ends
-     * @param nextSegment number of the segment to begin
+     * @param nextSegment number of the segment to start
      */
     SegmentLog(
             StoreFiles files,
@@ -84,7 +94,7 @@ public final class SegmentLog implements Segment.Files {
         segments.put(number, segment);
     }
 
-    /** A record with its payload, on its way to the disk. Holds one count of each buffer. */
+    /** A record with its payload, waiting to be written. Holds one reference to each buffer. */
     record PendingRecord(
             LogRecord record, PayloadBuffer[] payload, int headerBytes, int recordBytes) {
         static PendingRecord of(LogRecord record, PayloadBuffer[] payload) {
@@ -102,7 +112,10 @@ public final class SegmentLog implements Segment.Files {
                     RecordCodec.recordBytes(record));
         }
 
-        /** A mark does not count: it stays without a sync for as long as the log is idle. */
+        /**
+         * Bytes that count towards the in-flight limit. A commit mark counts as 0, because it stays
+         * unsynced for as long as the log is idle.
+         */
         int inFlightBytes() {
             return record.kind() == LogRecord.Kind.COMMIT_MARK ? 0 : recordBytes;
         }
@@ -132,7 +145,7 @@ public final class SegmentLog implements Segment.Files {
         tail += bytes;
     }
 
-    /** The next record begins a new segment. */
+    /** Closes the current segment to appends, so that the next record starts a new one. */
     void endSegment() {
         tail = LogPosition.of(LogPosition.segment(tail) + 1, RecordCodec.SEGMENT_HEADER_BYTES);
     }
@@ -183,12 +196,15 @@ public final class SegmentLog implements Segment.Files {
         syncNs = before + (System.nanoTime() - startNs - before) / 8;
     }
 
-    /** Whether the disk takes no longer than a change of threads. Any thread. */
+    /**
+     * Whether a sync is faster than handing the work to another thread. May be called from any
+     * thread.
+     */
     boolean syncsQuickly() {
         return syncNs < QUICK_SYNC_NS;
     }
 
-    /** Writes records of one segment. They carry the present durable position. */
+    /** Writes records of one segment, with the current durable position in their headers. */
     void write(int number, List<PendingRecord> entries, long durable) throws IOException {
         var segment = segments.get(number);
         if (segment == null) {
@@ -212,7 +228,7 @@ public final class SegmentLog implements Segment.Files {
         return file;
     }
 
-    /** The header becomes durable with the first records. */
+    /** Starts writing a segment. Its header becomes durable together with the first records. */
     private void begin(Segment segment) {
         closeWritten();
         writing = next;
@@ -224,7 +240,10 @@ public final class SegmentLog implements Segment.Files {
         segment.begun();
     }
 
-    /** Complete segments are open only while they are read. */
+    /**
+     * Releases the file that was being written, because complete segments are open only while they
+     * are read.
+     */
     private void closeWritten() {
         var file = writing;
         if (file != null) {
@@ -248,7 +267,10 @@ public final class SegmentLog implements Segment.Files {
         add(ZEROS.slice(0, entry.recordBytes() - end));
     }
 
-    /** The caller has made room for the header. */
+    /**
+     * Queues the header that was just encoded. The caller has ensured that there is buffer space
+     * for it.
+     */
     private void addHeader(int start) {
         buffers[bufferCount++] = headers.slice(start, headers.position() - start);
     }
@@ -260,7 +282,7 @@ public final class SegmentLog implements Segment.Files {
         buffers[bufferCount++] = bytes;
     }
 
-    /** Writes the collected buffers behind what is written. */
+    /** Appends the collected buffers to the segment file. */
     private void flush() throws IOException {
         int from = 0;
         while (from < bufferCount) {

@@ -9,10 +9,13 @@ import org.keelfs.model.Payload;
 
 /** Reads the records of one segment in order, for recovery and compaction. One thread. */
 final class SegmentScanner {
-    /** For whole records: the largest fits, so each byte is read once. */
+    /**
+     * Window size for reading whole records. The largest record fits, so each byte is read only
+     * once.
+     */
     static final int WHOLE_RECORDS = RecordCodec.RECORD_BYTES_MAX + (1 << 20);
 
-    /** For headers only. */
+    /** Window size for reading only headers. */
     static final int HEADERS = 64 << 10;
 
     /** A sector of a record that cannot be read. */
@@ -52,7 +55,10 @@ final class SegmentScanner {
         return codec.decodeSegmentHeader(number, bytes(0, RecordCodec.SEGMENT_HEADER_BYTES));
     }
 
-    /** No record starts at the offset, or its header is incomplete. */
+    /**
+     * Returns the record at the offset, or null if no record starts there or its header is
+     * incomplete.
+     */
     @Nullable LogRecord record(long offset) throws IOException {
         if (offset + RecordCodec.HEADER_BYTES_MIN > size) {
             return null;
@@ -91,8 +97,8 @@ final class SegmentScanner {
     }
 
     /**
-     * Passes on the sectors of the record that do not match their checksum. The file must have the
-     * complete record.
+     * Calls the action for each sector of the record that does not match its checksum. The file
+     * must contain the complete record.
      */
     void forEachBad(LogRecord record, Consumer<BadSector> action) throws IOException {
         for (int i = 0; i < record.runCount() && record.sectorCount() > 0; i++) {

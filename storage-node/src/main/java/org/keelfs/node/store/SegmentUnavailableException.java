@@ -3,8 +3,9 @@ package org.keelfs.node.store;
 import java.io.IOException;
 
 /**
- * The file of a segment exists but cannot be read now: the process has too many open files, or it
- * stops. This says nothing about the bytes: try again later, and mark nothing as damaged.
+ * Thrown when a segment's file exists but cannot be read at the moment, because the process has too
+ * many open files or is shutting down. This does not indicate corruption, so the caller should
+ * retry later and must not mark anything as damaged.
  */
 public final class SegmentUnavailableException extends IOException {
     private static final long serialVersionUID = 1L;

@@ -6,9 +6,10 @@ import java.util.Map;
 import org.keelfs.model.Payload;
 
 /**
- * Finds the dead bytes of segments with shared sectors. A segment counts such a sector once for
- * each sharer, so it looks fuller than it is. The census walks over the families with copies, a few
- * at a time, and takes the surplus off. An error costs space or a needless compaction, never data.
+ * Estimates the dead bytes of segments that contain shared sectors. A segment counts such a sector
+ * once for each chunk that refers to it, so it appears fuller than it is. The census scans the
+ * families that have copies, a few at a time, and subtracts the excess. A wrong estimate wastes
+ * space or causes a needless compaction, but never loses data.
  *
  * <p>Confined to the maintenance thread.
  */
@@ -16,7 +17,10 @@ final class SpaceCensus {
     /** Time of one step: a twentieth of the usual pause of the maintenance thread. */
     private static final long STEP_NS = 50_000_000;
 
-    /** A walk over this many segments pays for one step of rest: a minute for a disk of 16 TB. */
+    /**
+     * After a scan, one step is skipped for every this many segments, which amounts to a minute for
+     * a disk of 16 TB.
+     */
     private static final int SEGMENTS_PER_STEP = 1_000;
 
     private final SegmentLog log;
@@ -24,17 +28,20 @@ final class SpaceCensus {
     private final FamilyIndex families;
 
     /**
-     * For each segment its written less its referenced bytes at the start, plus the surplus so far.
+     * For each segment, its written bytes minus its referenced bytes at the start of the scan, plus
+     * the multiply counted bytes found so far.
      */
     private final Map<Integer, Long> deadBytes = new HashMap<>();
 
-    /** End of the durable log at the start of the walk. Later sectors are left out. */
+    /** End of the durable log at the start of the scan. Later sectors are ignored. */
     private long end;
 
-    /** The last family that is counted, or 0 between two walks. */
+    /** The last family that was counted, or 0 between scans. */
     private long family;
 
-    /** Steps that are left out, because a large family or disk has taken their time. */
+    /**
+     * Number of steps still to skip, to compensate for the time spent on a large family or disk.
+     */
     private long restingSteps;
 
     SpaceCensus(SegmentLog log, GroupCommit commit, FamilyIndex families) {
@@ -43,7 +50,7 @@ final class SpaceCensus {
         this.families = families;
     }
 
-    /** Goes on with the walk, or begins one if the log has grown. */
+    /** Continues the scan, or starts one if the log has grown. */
     void step() {
         if (restingSteps > 0) {
             restingSteps--;
@@ -64,7 +71,8 @@ final class SpaceCensus {
                 return;
             }
         }
-        // These sharers may be in the surplus, but were not in the referenced bytes.
+        // References added during the scan may have been counted as excess, but were not in the
+        // initial referenced bytes.
         families.takeSharedCounts().forEach((segment, sectors) -> add(segment, -sectors));
         deadBytes.forEach(
                 (number, bytes) -> {

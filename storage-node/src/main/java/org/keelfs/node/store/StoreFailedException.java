@@ -1,6 +1,9 @@
 package org.keelfs.node.store;
 
-/** The store is dead after a failed write or sync. It never tries again, and the process ends. */
+/**
+ * Thrown when the store is unusable after a failed write or sync. The store never retries, and the
+ * process exits.
+ */
 public final class StoreFailedException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

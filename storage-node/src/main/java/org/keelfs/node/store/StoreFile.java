@@ -6,8 +6,8 @@ import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
 
 /**
- * One open file of the store. Any thread may read. One thread at a time writes or truncates.
- * Another thread may sync meanwhile.
+ * One open file of the store. Any thread may read. One thread at a time writes or truncates, and
+ * another thread may sync concurrently.
  */
 public interface StoreFile extends Closeable {
     /**
@@ -34,8 +34,8 @@ public interface StoreFile extends Closeable {
     /**
      * Fills the buffer from this offset.
      *
-     * @throws java.io.EOFException when the file ends before
-     * @throws SegmentUnavailableException when the file is closed, because the store stops
+     * @throws java.io.EOFException if the file ends before the buffer is full
+     * @throws SegmentUnavailableException if the file is closed because the store is shutting down
      */
     default void readFully(ByteBuffer buffer, long offset) throws IOException {
         long at = offset;

@@ -72,8 +72,9 @@ public record StoreIdentity(
     private static final long NO_END = -1;
 
     /**
-     * Starts to remember while no registration succeeds. With more, the store may forget a start
-     * whose answer was lost, and would count as an older copy.
+     * Maximum number of starts to remember while no registration succeeds. Beyond this, the store
+     * may forget a start whose registration reply was lost, and would then be mistaken for an older
+     * copy.
      */
     private static final int STARTS_MAX = MessageLimits.STARTS_MAX;
 
@@ -111,7 +112,7 @@ public record StoreIdentity(
     }
 
     /**
-     * Recovery has ended. Saves the result.
+     * Saves the result of recovery.
      *
      * @param end where the log ended
      * @param damaged whether acknowledged records are known to be lost
@@ -130,13 +131,15 @@ public record StoreIdentity(
     }
 
     /**
-     * The metadata server knows this start. Saves that.
+     * Saves the fact that the metadata server has registered this start.
      *
      * <p>A running node must be able to register again on a full disk, because only a registered
-     * node is told to drop chunks. The file then keeps its length, which is less than a disk
-     * sector, so it can be overwritten atomically. PostgreSQL updates pg_control in the same way.
+     * node is told to drop chunks. In that case the file keeps its length, which is less than a
+     * disk sector, so it can be overwritten atomically in place. PostgreSQL updates pg_control in
+     * the same way.
      *
-     * @param told from the server; the store never forgets where it was non-voting
+     * @param told the non-voting epochs sent by the server; they are combined with the stored ones,
+     *     which the store never forgets
      */
     StoreIdentity registered(StoreFiles files, int number, NonVoting told, long drawn)
             throws IOException {

@@ -10,8 +10,8 @@ import java.nio.file.StandardOpenOption;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps other processes out of a store's directory. The system releases the lock when the process
- * ends.
+ * A lock file that keeps other processes out of a store's directory. The operating system releases
+ * the lock when the process exits.
  */
 public final class StoreLock implements AutoCloseable {
     private final FileChannel channel;

@@ -1,15 +1,15 @@
 package org.keelfs.node.store;
 
 /**
- * Sizes and times of a store.
+ * Size limits and intervals of a store.
  *
  * @param segmentBytes largest size of a log file
  * @param inFlightBytesMax most bytes that are appended but not durable
- * @param checkpointBytes a checkpoint is due after this many bytes of log; limits the time of
- *     recovery
- * @param checkpointMs a checkpoint is due after this time, whatever was written
- * @param reserveBytes with less free space no more sectors are accepted; promises, deletions and
- *     compaction use the reserve
+ * @param checkpointBytes a checkpoint is due after this many bytes of log, which bounds the
+ *     recovery time
+ * @param checkpointMs a checkpoint is due after this time, however little was written
+ * @param reserveBytes no more sectors are accepted when less space than this is free; promises,
+ *     deletions and compaction may use the reserve
  */
 public record StoreOptions(
         int segmentBytes,

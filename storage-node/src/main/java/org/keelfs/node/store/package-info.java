@@ -1,4 +1,7 @@
-/** Log-structured sector store with group commit, recovery and compaction. It knows no network. */
+/**
+ * The log-structured sector store of a storage node, with group commit, recovery and compaction. It
+ * does not depend on the network.
+ */
 @NullMarked
 package org.keelfs.node.store;
 

@@ -422,7 +422,7 @@ public interface FuseStructs {
         int INVAL_INODE = 2;
         int INVAL_ENTRY = 3;
 
-        /** Drops the unused names of inodes. */
+        /** Drops the unused directory entries of inodes. */
         int PRUNE = 9;
 
         /** The protocol version that has PRUNE, in Linux 6.18. */

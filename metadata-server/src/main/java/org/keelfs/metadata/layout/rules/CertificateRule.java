@@ -7,9 +7,10 @@ import org.keelfs.schema.NodeRow;
 import org.keelfs.schema.Tables;
 
 /**
- * No change may give one node certificate a second replica of a chunk, or a second fragment of a
- * pack. Its holder can start any number of stores, and could otherwise collect a majority. The rule
- * is checked where a change is committed, so that it does not depend on how the nodes were chosen.
+ * Prevents one node certificate from holding two replicas of a chunk, or two fragments of an
+ * erasure-coded chunk (pack). The holder of a certificate can start any number of stores, and could
+ * otherwise collect a majority. The rule is checked where a change is committed, so that it does
+ * not depend on how the nodes were chosen.
  */
 final class CertificateRule {
     private CertificateRule() {}

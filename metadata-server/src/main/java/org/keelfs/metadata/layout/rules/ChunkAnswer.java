@@ -8,14 +8,16 @@ import org.keelfs.schema.ChunkRow;
 import org.keelfs.schema.PackedChunkRow;
 
 /**
- * The answer to a session's request for one chunk.
+ * The reply to a session's request for one chunk.
  *
- * @param refusal why there is no answer; null where there is one
- * @param chunk the chunk in the epoch that the session may use; null where there is none, which
- *     reads as zeros
- * @param hint for the session that is to seal the chunk in this epoch; null where there is none
- * @param before for a writer that goes on in the epoch of the last one; null where there is none
- * @param packed in the place of {@code chunk}: a chunk without replicas
+ * @param refusal the error if the request was refused, otherwise null
+ * @param chunk the chunk in the epoch that the session may use; null if no chunk exists, in which
+ *     case the range reads as zeros
+ * @param hint the last writer's hint, for a session that must seal the chunk in this epoch; may be
+ *     null
+ * @param before the state that the previous writer left, for a writer that continues in its epoch;
+ *     may be null
+ * @param packed set instead of {@code chunk} if the chunk is erasure-coded and has no replicas
  */
 public record ChunkAnswer(
         @Nullable Errno refusal,
@@ -25,7 +27,7 @@ public record ChunkAnswer(
         @Nullable PackedChunkRow packed) {
     static final ChunkAnswer ABSENT = new ChunkAnswer(null, null, null, null);
 
-    /** An answer that is no packed chunk. */
+    /** Creates a reply that does not refer to a packed chunk. */
     public ChunkAnswer(
             @Nullable Errno refusal,
             @Nullable ChunkRow chunk,

@@ -24,18 +24,23 @@ import org.keelfs.schema.PackRow;
 import org.keelfs.schema.PackedChunkRow;
 import org.keelfs.schema.Tables;
 
-/** One change of a chunk in the tables, at its position in the metadata log. */
+/**
+ * A change to a chunk's metadata, applied to the tables in metadata log order. The tables may have
+ * changed since the change was planned, so it checks its preconditions again when it is applied.
+ */
 public sealed interface ChunkChange {
-    /** Returns the chunk as it is now, or null when the change came too late. */
+    /**
+     * Applies the change and returns the resulting chunk, or null if the change no longer applies.
+     */
     @Nullable ChunkRow apply(Tables tables);
 
     /**
-     * A chunk for a position that has none. The writer may have yet to create the file ({@link
-     * EarlyChunks}).
+     * Creates a chunk at a file position that has none. The writer may not have created the file
+     * yet ({@link EarlyChunks}).
      *
-     * @param epoch its first epoch, in which it is OPEN unless it is SHARED
-     * @param writer holder of WRITE, or {@link ChunkRow#SHARED}
-     * @param wrappedKey not to be changed
+     * @param epoch the chunk's first epoch, in which it is OPEN unless it is SHARED
+     * @param writer holder of the WRITE lease, or {@link ChunkRow#SHARED}
+     * @param wrappedKey must not be modified
      */
     record Create(
             InodeId inode,
@@ -74,10 +79,10 @@ public sealed interface ChunkChange {
     /**
      * Replaces a frozen chunk of a file with a copy.
      *
-     * @param frozen the chunk that is there
+     * @param frozen the chunk currently at this position
      * @param created first epoch of the copy, in which nobody writes
-     * @param epoch its epoch, in which it is to be sealed
-     * @param writer holder of WRITE
+     * @param epoch the epoch in which the copy is to be sealed
+     * @param writer holder of the WRITE lease
      */
     record Copy(InodeId inode, long index, ChunkId frozen, long created, long epoch, long writer)
             implements ChunkChange {
@@ -93,7 +98,8 @@ public sealed interface ChunkChange {
                 if (!origin.isFreezable() || !tables.snapshots().shares(inode, index)) {
                     return null;
                 }
-                // The second reference is the snapshot's. It comes when the position is saved.
+                // The snapshot's reference, which is the second one, is added when the position is
+                // saved.
                 origin = origin.frozen();
                 tables.putChunk(origin.withReferences(1));
             }
@@ -106,10 +112,11 @@ public sealed interface ChunkChange {
     }
 
     /**
-     * Replaces a packed chunk of a file with an empty chunk over its pack.
+     * Replaces an erasure-coded (packed) chunk of a file with an empty chunk that overlays its
+     * pack.
      *
-     * @param epoch its first epoch, in which it is to be sealed
-     * @param writer holder of WRITE, or {@link ChunkRow#SHARED}
+     * @param epoch the new chunk's first epoch, in which it is to be sealed
+     * @param writer holder of the WRITE lease, or {@link ChunkRow#SHARED}
      */
     record OverPack(ChunkPosition at, ChunkId packed, long epoch, long writer, ReplicaSet replicas)
             implements ChunkChange {
@@ -138,12 +145,12 @@ public sealed interface ChunkChange {
     }
 
     /**
-     * A fresh epoch. Refused for a writer while the chunk is frozen.
+     * Moves a chunk to a new epoch. Refused for a writer while the chunk is frozen.
      *
-     * @param inode the file of the request; a writer's chunk belongs to this file alone
-     * @param index its position there
+     * @param inode the file named in the request; a writer's chunk belongs to this file alone
+     * @param index the chunk's position in that file
      * @param expectedEpoch the epoch that ends; the change is refused if the chunk has another one
-     * @param writer holder of WRITE, {@link ChunkRow#SHARED}, or 0 for the readers
+     * @param writer holder of the WRITE lease, {@link ChunkRow#SHARED}, or 0 for readers
      */
     record Draw(
             ChunkId chunk, InodeId inode, long index, long expectedEpoch, long epoch, long writer)
@@ -168,10 +175,11 @@ public sealed interface ChunkChange {
     }
 
     /**
-     * The next writer goes on in the epoch of the last writer, which left all replicas whole (R2).
+     * Lets the next writer continue in the epoch of the previous writer, which left all replicas
+     * complete (R2).
      *
-     * @param inode the file of the request; the chunk belongs to this file alone
-     * @param index its position there
+     * @param inode the file named in the request; the chunk belongs to this file alone
+     * @param index the chunk's position in that file
      */
     record TakeOver(ChunkId chunk, InodeId inode, long index, long epoch, long writer)
             implements ChunkChange {
@@ -192,12 +200,12 @@ public sealed interface ChunkChange {
     }
 
     /**
-     * A writer returned its lease, and every replica has everything. So its epoch is the readers'
-     * from now on (R2).
+     * Turns a writer's epoch into a readers' epoch, after the writer has returned its lease with
+     * every replica complete (R2).
      *
-     * @param trusted false: the writer may still use its capability. So the epoch gets no other
-     *     writer, and is not frozen. Its digest is no hint: it could bring one replica to that
-     *     digest later
+     * @param trusted false if the writer may still use its capability. In that case the epoch gets
+     *     no other writer and is not frozen, and the writer's digest is not kept as a hint, because
+     *     the writer could later bring a single replica to that digest
      */
     record HandOver(WholeChunk whole, long writer, boolean trusted) implements ChunkChange {
         @Override
@@ -217,11 +225,13 @@ public sealed interface ChunkChange {
     }
 
     /**
-     * A writer returned its lease, and the nodes hold nothing beyond the end of the file. So the
-     * next writer has nothing to erase before it extends the file. Changes no chunk.
+     * Clears the trim bound after a writer has returned its lease and the nodes hold nothing beyond
+     * the end of the file, so that the next writer has nothing to erase before it extends the file.
+     * Changes no chunk.
      *
-     * <p>Only if the last chunk was handed over: the next writer then draws an epoch, which raises
-     * the bound again before any byte is stored. The same writer could go on in its own epoch.
+     * <p>This applies only if the last chunk was handed over, because the next writer must then get
+     * a new epoch, which raises the bound again before any byte is stored. Otherwise the same
+     * writer could continue in its own epoch.
      */
     record Trimmed(InodeId inode) implements ChunkChange {
         @Override
@@ -243,7 +253,7 @@ public sealed interface ChunkChange {
         }
     }
 
-    /** A session gives a spare chunk back ({@link EarlyChunks#discard}). */
+    /** Discards a spare chunk that a session has returned ({@link EarlyChunks#discard}). */
     record Discard(SessionId session, InodeId inode, byte[] wrappedKey) implements ChunkChange {
         @Override
         public @Nullable ChunkRow apply(Tables tables) {
@@ -252,7 +262,7 @@ public sealed interface ChunkChange {
         }
     }
 
-    /** The sealer says that the chunk is OPEN in this epoch. */
+    /** Records the sealer's report that the chunk is OPEN in this epoch. */
     record Open(ChunkId chunk, long epoch) implements ChunkChange {
         @Override
         public @Nullable ChunkRow apply(Tables tables) {
@@ -268,8 +278,8 @@ public sealed interface ChunkChange {
     }
 
     /**
-     * A fresh epoch for a chunk that an evicted session could still reach, before a majority of its
-     * replicas promises it (rule R11). The chunk is not OPEN in it.
+     * Assigns a new epoch to a chunk that an evicted session could still reach. This is recorded
+     * before a majority of the replicas promises the epoch (rule R11). The chunk is not OPEN in it.
      */
     record Fence(ChunkId chunk, long epoch) implements ChunkChange {
         @Override
@@ -285,8 +295,8 @@ public sealed interface ChunkChange {
     }
 
     /**
-     * A majority has promised the epoch of a fence. A chunk that is garbage by now may be dropped
-     * under that epoch.
+     * Records that a majority has promised the epoch of a fence. If the chunk has become garbage in
+     * the meantime, it may be dropped under that epoch.
      */
     record Fenced(ChunkId chunk, long epoch) implements ChunkChange {
         @Override
@@ -305,11 +315,12 @@ public sealed interface ChunkChange {
     }
 
     /**
-     * The commit of a change of the replica set (R9). Refused unless the epoch is still the chunk's
-     * current one and the old set is in effect. Refused also while a copy of the chunk is not OPEN,
-     * or the chunk itself is such a copy, and if a new member has the certificate of another one.
+     * Commits a change of the replica set (R9). Refused unless the epoch is still the chunk's
+     * current one and the old set is in effect. Also refused while a copy of the chunk is not OPEN,
+     * or the chunk itself is such a copy, and if a new member has the same certificate as another
+     * member.
      *
-     * @param sealed in the epoch, on the new set
+     * @param sealed the chunk as it was sealed on the new set in that epoch
      */
     record ChangeReplicas(WholeChunk sealed, ReplicaSet from, ReplicaSet to)
             implements ChunkChange {
@@ -330,11 +341,12 @@ public sealed interface ChunkChange {
     }
 
     /**
-     * The replicas of a restored row were searched. The nodes may have promised later epochs than
-     * the row knows, and may hold bytes beyond the end of the file.
+     * Records the result of searching for the replicas of a row restored from a backup. The nodes
+     * may have promised later epochs than the row knows, and may hold bytes beyond the end of the
+     * file.
      *
-     * @param at the replica set from now on; null: the chunk is missing
-     * @param epoch a fresh one
+     * @param at the new replica set, or null if the chunk is missing
+     * @param epoch a newly allocated epoch
      */
     record Searched(ChunkId chunk, @Nullable ReplicaSet at, long epoch) implements ChunkChange {
         @Override
@@ -358,7 +370,7 @@ public sealed interface ChunkChange {
         }
     }
 
-    /** The fragments of a restored pack are at these places now. Changes no chunk. */
+    /** Records where the fragments of a restored pack were found. Changes no chunk. */
     record FragmentsFound(PackRow found) implements ChunkChange {
         @Override
         public @Nullable ChunkRow apply(Tables tables) {
@@ -370,11 +382,11 @@ public sealed interface ChunkChange {
     }
 
     /**
-     * The chunk of a restored row was packed since the copy.
+     * Records that the chunk of a restored row was packed after the backup was taken.
      *
-     * @param pack its row, in case the tables lack it
-     * @param copies of the chunk that the tables show as not OPEN. They were opened or deleted
-     *     before the packing, and are missing until they are found
+     * @param pack the pack's row, in case the tables lack it
+     * @param copies copies of the chunk that the tables show as not OPEN. They were opened or
+     *     deleted before the packing, and are marked missing until they are found
      */
     record Repacked(ChunkId chunk, PackRow pack, List<ChunkId> copies) implements ChunkChange {
         @Override
@@ -393,7 +405,8 @@ public sealed interface ChunkChange {
                 putFound(tables, pack.withReferences(0));
             }
             Packs.replace(tables, row, pack.id(), row.inode(), row.index());
-            // The chunk was fenced before it was packed. Reports find the replicas that are left.
+            // The chunk was fenced before it was packed. Node reports will reveal any leftover
+            // replicas.
             tables.deleteGarbage(chunk);
             if (tables.inode(row.inode()) instanceof InodeRow file && !row.isFrozen()) {
                 raiseTrimBound(tables, file, row.index());
@@ -402,17 +415,22 @@ public sealed interface ChunkChange {
         }
     }
 
-    /** The fragments may be garbage since the restore, but no node has got that order. */
+    /**
+     * Stores a pack that was found. Its fragments may have been listed as garbage since the
+     * restore, but no node has been told to delete them.
+     */
     private static void putFound(Tables tables, PackRow pack) {
         tables.packs().putPack(pack);
         pack.fragments().forEach(fragment -> tables.deleteGarbage(fragment.id()));
     }
 
-    /** The chunk if this is still its epoch, and the file still has the chunk there; else null. */
+    /**
+     * Returns the chunk if it is still in this epoch and at this position of the file, else null.
+     */
     private static @Nullable ChunkRow inEpoch(
             Tables tables, ChunkId chunk, InodeId inode, long index, long epoch) {
         ChunkRow row = tables.chunk(chunk);
-        // A chunk that a removal has taken from its position still exists for a while.
+        // A chunk that was removed from its position still exists for a while.
         boolean there = chunk.equals(tables.chunkAt(inode, index));
         return row != null && there && row.epoch() == epoch ? row : null;
     }
@@ -422,7 +440,8 @@ public sealed interface ChunkChange {
     }
 
     /**
-     * Writers of a SHARED epoch report nothing. So mounts must not trust the bytes that they kept.
+     * Updates the file before a chunk is written. Writers in a SHARED epoch report nothing, so
+     * mounts must stop trusting their cached data.
      */
     private static void beforeWrites(Tables tables, InodeRow file, ChunkRow chunk) {
         raiseTrimBound(
@@ -433,7 +452,10 @@ public sealed interface ChunkChange {
                 chunk.index());
     }
 
-    /** The writer may store bytes up to the end of the chunk before it tells a size. */
+    /**
+     * Raises the trim bound to the end of the chunk, because the writer may store bytes up to there
+     * before it reports a size.
+     */
     static void raiseTrimBound(Tables tables, InodeRow file, long index) {
         long end = FileSize.chunkEnd(index, Chunks.chunkBytes(tables, file));
         if (file.trimBound() < end && file.attributes().size() < end) {

@@ -16,8 +16,10 @@ import org.keelfs.register.WholeChunk;
 import org.keelfs.schema.ChunkRow;
 
 /**
- * A session's request for some chunks, and the answers so far. The layout table owns the request. A
- * driver adds the caller that gets the answers.
+ * A session's request for several chunks, together with the replies determined so far. A request
+ * can need recalls, recorded changes and seals before it is complete, and this class carries its
+ * state between those steps. The layout table owns the request; a driver adds the caller that
+ * receives the replies.
  */
 public class ChunkRequest {
     final SessionId session;
@@ -26,26 +28,27 @@ public class ChunkRequest {
     final List<ChunkWant> wants;
     final @Nullable ChunkAnswer[] answers;
 
-    /** Changes to be recorded, by the want that needs them. */
+    /** Changes to be recorded, keyed by the index of the {@link ChunkWant} that needs them. */
     final TreeMap<Integer, Pending> pending = new TreeMap<>();
 
     int attempts;
 
-    /** Chunks in a fresh epoch of readers, which the server seals before they are copied. */
+    /** Chunks in a new readers' epoch, which the server seals before they are copied. */
     final List<ChunkAnswer> unsettled = new ArrayList<>();
 
-    /** Files that need a recall before a SHARED epoch is drawn. */
+    /** Files whose leases must be recalled before a SHARED epoch is allocated. */
     final Set<InodeId> toRecall = new LinkedHashSet<>();
 
-    /** Files on which no other session has a lease, or gets one before the answer. */
+    /** Files on which no other session has a lease, or will get one before the reply is sent. */
     final Set<InodeId> recalled = new LinkedHashSet<>();
 
     /**
-     * A change that comes before the answer.
+     * A change that must be recorded before the reply is sent.
      *
-     * @param hint for the seal of a fresh epoch
-     * @param before for a writer that takes an epoch over
-     * @param settles the change draws an epoch that the server seals, and is no answer yet
+     * @param hint used to seal a new epoch
+     * @param before the previous writer's state, for a writer that takes over its epoch
+     * @param settles whether the change allocates an epoch that the server must seal, so that its
+     *     result is not yet the reply
      */
     record Pending(
             ChunkChange change, @Nullable Hint hint, @Nullable WholeChunk before, boolean settles) {
@@ -60,7 +63,7 @@ public class ChunkRequest {
     }
 
     /**
-     * @param volume that the session mounts
+     * @param volume the volume that the session has mounted
      */
     public ChunkRequest(
             SessionId session, int volume, SessionRights rights, List<ChunkWant> wants) {
@@ -76,8 +79,8 @@ public class ChunkRequest {
     }
 
     /**
-     * Whether the session may seal the chunk itself. A sealer decides the contents, so the server
-     * seals for the others.
+     * Whether the session may seal the chunk itself. The sealer decides the chunk's contents, so
+     * the server seals on behalf of an unprivileged session that is not the last writer.
      */
     public final boolean maySeal(ChunkRow row) {
         return !rights.isLimited() || row.lastWriter() == session.value();
@@ -93,13 +96,13 @@ public class ChunkRequest {
         return toRecall.stream().map(LeaseNeed::clear).toList();
     }
 
-    /** The {@link #needs} are met. The driver keeps them so until it has answered. */
+    /** Signals that the {@link #needs} are met. The driver keeps them met until it has replied. */
     public final void onRecalled() {
         recalled.addAll(toRecall);
         toRecall.clear();
     }
 
-    /** One for each want, in their order. */
+    /** Returns one reply for each requested chunk, in request order. */
     public final List<ChunkAnswer> answers() {
         var all = new ArrayList<ChunkAnswer>(answers.length);
         for (ChunkAnswer answer : answers) {
@@ -114,7 +117,10 @@ public class ChunkRequest {
         return List.copyOf(unsettled);
     }
 
-    /** The seals of {@link #unsettled} have ended. After a failure the session has to ask again. */
+    /**
+     * Signals that the seals of {@link #unsettled} have finished. After a failure the session has
+     * to repeat its request.
+     */
     public final void onSettled(boolean succeeded) {
         unsettled.clear();
         attempts = succeeded ? attempts : LayoutTable.ATTEMPTS_MAX;

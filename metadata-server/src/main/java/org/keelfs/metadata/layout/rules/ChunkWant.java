@@ -3,14 +3,15 @@ package org.keelfs.metadata.layout.rules;
 import org.keelfs.model.InodeId;
 
 /**
- * One chunk that a session asks for.
+ * One chunk that a session requests.
  *
  * @param inode the file
- * @param index the chunk's position in it
- * @param write whether the chunk is made where there is none
- * @param wrappedKey for a chunk that is made; not to be changed
- * @param knownEpoch epoch in which the session still has its state of the chunk, 0 for none
- * @param newEpoch whether the session lost that state or met a newer promise
+ * @param index the chunk's position in the file
+ * @param write whether to create the chunk if it does not exist
+ * @param wrappedKey key for a newly created chunk; must not be modified
+ * @param knownEpoch epoch for which the session still has its state of the chunk, or 0 for none
+ * @param newEpoch whether the session needs a new epoch, because it lost that state or encountered
+ *     a newer promise
  * @param use what the session is going to do with the chunk
  */
 public record ChunkWant(
@@ -21,7 +22,7 @@ public record ChunkWant(
         long knownEpoch,
         boolean newEpoch,
         Use use) {
-    /** The same want of a session that may only read the file. */
+    /** Returns this request downgraded for a session that may only read the file. */
     ChunkWant readOnly() {
         return use == Use.FREEZE
                 ? this
@@ -29,16 +30,17 @@ public record ChunkWant(
                         inode, index, write, wrappedKey, knownEpoch, newEpoch, Use.READ_ONLY);
     }
 
-    /** The purpose for which a chunk is wanted. */
+    /** The purpose for which a chunk is requested. */
     public enum Use {
         /** To read; a holder of WRITE may write in the epoch unless the chunk is frozen. */
         READ,
-        /** To read, by a session that has no right to write the file. */
+        /** To read, by a session that lacks write permission on the file. */
         READ_ONLY,
         /** To write. */
         CHANGE,
         /**
-         * To write, if the session creates such a file soon. Only for a position that has no chunk.
+         * To write, in case the session creates this file soon. Only for a position that has no
+         * chunk.
          */
         SPARE,
         /** To clone. The epoch must have no writer. */

@@ -5,13 +5,14 @@ import org.keelfs.schema.Counter;
 import org.keelfs.schema.Tables;
 
 /**
- * Draws epochs. Every epoch is greater than all before it, also than those before a restart.
- * Confined to its driver.
+ * Allocates epoch numbers. Every epoch is greater than all earlier ones, including those from
+ * before a restart. Numbers are reserved durably in large ranges, so that an allocation rarely
+ * waits for the disk. Confined to its driver.
  */
 public final class Epochs {
     /**
-     * Epochs of a range. The server waits for the disk once in a million draws, and can start 2^44
-     * times before the numbers end.
+     * Number of epochs in a range. The server waits for the disk once in a million allocations, and
+     * can start 2^44 times before the numbers run out.
      */
     private static final long RANGE = 1 << 20;
 
@@ -59,7 +60,7 @@ public final class Epochs {
         return first;
     }
 
-    /** The last epoch that was drawn. */
+    /** The last epoch that was allocated. */
     public long last() {
         return next - 1;
     }

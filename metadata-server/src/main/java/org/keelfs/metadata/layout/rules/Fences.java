@@ -16,24 +16,28 @@ import org.keelfs.schema.NodeRow;
 import org.keelfs.schema.Tables;
 
 /**
- * Decides which chunks are fenced against evicted sessions, and when (R11). The driver runs a
- * {@link org.keelfs.register.FenceRound} for each, and records {@link ChunkChange.Fenced}. Confined
- * to its driver.
+ * Decides which chunks are fenced against evicted sessions, and when (R11). Fencing makes a
+ * majority of the replicas promise a new epoch, so that the evicted session can no longer write.
+ * The driver runs a {@link org.keelfs.register.FenceRound} for each chunk, and records {@link
+ * ChunkChange.Fenced}. Confined to its driver.
  */
 public class Fences {
-    /** Rows that one call reads. The later chunks of a longer file are fenced as garbage. */
+    /**
+     * Maximum number of rows that one call reads. The remaining chunks of a longer file are fenced
+     * as garbage.
+     */
     private static final int ROWS_MAX = 4096;
 
     /** Rows of garbage that one call reads. */
     private static final int PAGE_ROWS = 1_024;
 
-    /** Fences of garbage in progress at a time. Each is a call to every replica. */
+    /** Maximum number of garbage chunks being fenced at once. Each fence calls every replica. */
     private static final int GARBAGE_MAX = 64;
 
     private final Epochs epochs;
     private final Set<ChunkId> fencing = new LinkedHashSet<>();
 
-    /** The last chunk of the garbage that was checked. */
+    /** Id of the last garbage chunk that was checked. */
     private long cursor;
 
     public Fences(Epochs epochs) {
@@ -41,10 +45,10 @@ public class Fences {
     }
 
     /**
-     * The fences that must end before a truncation or a clone changes the chunks of this file.
-     * Without them, a write of an evicted session would be acknowledged and lost.
+     * Returns the fences that must complete before a truncation or a clone changes the chunks of
+     * this file. Without them, a write of an evicted session would be acknowledged and lost.
      *
-     * @return fresh epochs, which the driver records and syncs before the rounds
+     * @return new epochs, which the driver records and syncs before it runs the rounds
      */
     public List<ChunkChange> beforeChange(Tables tables, InodeId file) {
         List<ChunkChange> fences = new ArrayList<>();
@@ -64,7 +68,10 @@ public class Fences {
         return fences;
     }
 
-    /** Without a majority a fence never ends, and the evicted session reaches nothing either. */
+    /**
+     * Whether a majority of the set is left. Without one a fence could never complete, and the
+     * evicted session cannot reach a majority either.
+     */
     private static boolean hasMajority(ReplicaSet set, List<NodeId> gone) {
         return set.size() - gone.stream().filter(set::contains).count() >= set.majority();
     }
@@ -75,8 +82,8 @@ public class Fences {
     }
 
     /**
-     * The next chunks of the garbage to fence, each in a fresh epoch. Each call goes on behind the
-     * last one, so chunks on silent nodes hold up no others.
+     * Returns the next garbage chunks to fence, each in a new epoch. Each call resumes after the
+     * previous one, so that chunks on unreachable nodes do not block the others.
      */
     public List<ChunkRow> nextGarbage(Tables tables) {
         List<ChunkRow> next = new ArrayList<>();

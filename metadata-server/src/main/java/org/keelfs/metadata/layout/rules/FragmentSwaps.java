@@ -14,19 +14,23 @@ import org.keelfs.schema.PackRow;
 import org.keelfs.schema.Tables;
 
 /**
- * Decides whether a rebuilt fragment takes the place of the old one. No report may drop the new
- * fragment meanwhile. A restarted server has no swaps. Confined to its driver, except for {@link
- * #commit}, which uses only the tables.
+ * Tracks the fragments of erasure-coded chunks (packs) that are being rebuilt, and decides whether
+ * a rebuilt fragment replaces the old one. The new fragment has no row until then, and a node's
+ * report must not cause it to be deleted. Swaps do not survive a server restart. Confined to its
+ * driver, except for {@link #commit}, which uses only the tables.
  */
 public class FragmentSwaps {
     private final Set<ChunkId> pending = new LinkedHashSet<>();
 
-    /** A node gets the order to write the new fragment. */
+    /** Registers a swap when a node is instructed to write the new fragment. */
     public void begin(FragmentSwap swap) {
         pending.add(swap.fresh().id());
     }
 
-    /** The tables have the new fragment, or never will. */
+    /**
+     * Forgets a swap once the tables contain the new fragment, or it is certain that they never
+     * will.
+     */
     public void end(FragmentSwap swap) {
         pending.remove(swap.fresh().id());
     }
@@ -70,7 +74,10 @@ public class FragmentSwaps {
         return fragments.stream().map(Fragment::node).toList();
     }
 
-    /** One wrong source gives wrong bytes with right checksums. Only the hash shows that. */
+    /**
+     * Checks the rebuilt fragment's hash. A single bad source fragment yields wrong bytes with
+     * valid checksums, which only the hash reveals.
+     */
     protected boolean hasRightHash(Fragment old, byte[] sha256) {
         return Arrays.equals(old.sha256(), sha256);
     }

@@ -9,30 +9,36 @@ import org.keelfs.model.SessionRights;
 import org.keelfs.register.WholeChunk;
 import org.keelfs.schema.ChunkRow;
 
-/** When an epoch goes on and when a fresh one is drawn (rules R2 and R3). Pure. */
+/**
+ * Decides whether a session that requests a chunk may continue in the chunk's current epoch or
+ * needs a new one (rules R2 and R3). A new epoch costs a seal, so the current one is kept whenever
+ * that is safe. The methods are pure; {@link LayoutTable} carries out their decisions.
+ */
 public class LayoutRules {
-    /* An epoch belongs to one writer or to the readers. A writer's epoch names its session
-     * (lastWriter). The session may go on in the epoch while it knows which runs the replicas
-     * missed. It knows this if it has held the lease since the epoch was drawn, or if it says so
-     * (known_epoch). An epoch of readers (lastWriter 0) takes no writes. All readers share it until
-     * a writer comes, also across leases and restarts.
+    /*
+     * An epoch belongs either to one writer or to the readers. A writer's epoch names its session
+     * (lastWriter). That session may continue in the epoch as long as it knows which runs the
+     * replicas missed. It knows this if it has held the lease since the epoch was allocated, or if
+     * it says so (known_epoch). A readers' epoch (lastWriter 0) accepts no writes. All readers
+     * share it until a writer arrives, even across leases and restarts.
      *
-     * So a new writer draws a fresh epoch at its first layout request, unless the last writer left
-     * all replicas whole. A reader draws a fresh epoch if the writer did not hand its epoch over.
-     * No session goes on in the epoch of an evicted writer. */
+     * A new writer therefore gets a new epoch at its first layout request, unless the previous
+     * writer left all replicas complete. A reader gets a new epoch if the writer did not hand its
+     * epoch over. No session continues in the epoch of an evicted writer.
+     */
 
     /* A frozen chunk is or was in several files, and is never written. Its epochs belong to the
      * readers, whatever lease a session holds. A writer gets a copy. A chunk that is about to be
      * cloned also gets an epoch of readers, before it is frozen. */
 
-    /** For {@link #LayoutRules}: a seal takes some round trips. */
+    /** Seal timeout to pass to {@link #LayoutRules}. A seal takes several round trips. */
     public static final long SEAL_TIMEOUT_NS = 10_000_000_000L;
 
     private final long sealTimeoutNs;
 
     /**
-     * @param sealTimeoutNs a sealer that has not finished after this is taken for lost when another
-     *     session asks
+     * @param sealTimeoutNs time after which an unfinished sealer is presumed lost when another
+     *     session requests the chunk
      */
     public LayoutRules(long sealTimeoutNs) {
         this.sealTimeoutNs = sealTimeoutNs;
@@ -41,10 +47,11 @@ public class LayoutRules {
     /**
      * One request for one chunk.
      *
-     * @param session the session that asks
+     * @param session the requesting session
      * @param lease the session's lease on the file
      * @param before what the last writer handed over, or null
-     * @param lastEviction last epoch that was drawn before the last eviction of a session
+     * @param lastEviction last epoch that was allocated before the most recent eviction of a
+     *     session
      * @param inSnapshot whether the position belongs to a snapshot, or is shared with one
      */
     public record Ask(
@@ -59,7 +66,10 @@ public class LayoutRules {
             return inSnapshot || row.isFrozen();
         }
 
-        /** Whether only this position has the chunk. Its copy then takes no further space. */
+        /**
+         * Whether only this position refers to the chunk, in which case a copy takes no additional
+         * space.
+         */
         boolean isOnlyReference(@Nullable ChunkRow row) {
             return row != null && row.references() == 1 && !inSnapshot;
         }
@@ -85,11 +95,11 @@ public class LayoutRules {
     }
 
     /**
-     * Decides.
+     * Decides how to handle a request for a chunk.
      *
-     * @param row the chunk, or null where there is none
-     * @param sealing its seal under way, or null
-     * @param sealerLives whether that sealer is open and still holds a lease on the file
+     * @param row the chunk, or null if there is none
+     * @param sealing the chunk's seal in progress, or null
+     * @param sealerLives whether the sealer's session is open and still holds a lease on the file
      */
     public LayoutDecision decide(
             @Nullable ChunkRow row,
@@ -141,9 +151,10 @@ public class LayoutRules {
     }
 
     /**
-     * Whether the next writer needs a fresh epoch after this answer. The capability of a limited
-     * session must read no later bytes. The commit of a pack relies on the epoch that its packer
-     * has read. The reader of a snapshot keeps its layout after the deletion of the snapshot.
+     * Whether the next writer needs a new epoch after this reply. There are three cases: the
+     * capability of an unprivileged session must not read bytes written later, the commit of a pack
+     * relies on the epoch that its packer has read, and the reader of a snapshot keeps its layout
+     * after the snapshot is deleted.
      */
     protected boolean endsWrites(Ask ask, SessionRights rights) {
         return rights.isLimited()
@@ -151,7 +162,9 @@ public class LayoutRules {
                 || ask.want().inode().isInSnapshot();
     }
 
-    /** Decides for a packed chunk. It has no epochs, and is frozen for ever. */
+    /**
+     * Decides for an erasure-coded (packed) chunk, which has no epochs and is permanently frozen.
+     */
     public LayoutDecision decidePacked(Ask ask) {
         boolean leased =
                 ask.isShared()
@@ -163,8 +176,9 @@ public class LayoutRules {
     }
 
     /**
-     * R8: all hosts of a shared device join one SHARED epoch. No later epoch tells a host that an
-     * absent or frozen chunk was replaced, so such an answer is good for one read only.
+     * Decides for a shared device, all of whose hosts join one SHARED epoch (R8). No later epoch
+     * tells a host that an absent or frozen chunk was replaced, so a reply about such a chunk is
+     * valid for one read only.
      */
     private LayoutDecision decideShared(
             @Nullable ChunkRow row,
@@ -192,7 +206,7 @@ public class LayoutRules {
                 : whileSealing(row, ask, sealing, sealerLives, nowNs);
     }
 
-    /** Whether the contents of a chunk are decided, so that it may be copied. */
+    /** Whether the contents of a chunk are final, so that it may be copied. */
     protected boolean isSettled(ChunkRow row) {
         return row.isFrozen() || (row.isFreezable() && !row.exposed());
     }
@@ -213,15 +227,16 @@ public class LayoutRules {
 
     /**
      * Whether all leases of other sessions on the file must be recalled first. Their holders cache
-     * bytes, or take a snapshot, and would not notice the writes of a SHARED epoch.
+     * data, or are taking a snapshot, and would not notice the writes of a SHARED epoch.
      */
     public boolean needsRecall(Ask ask, LayoutDecision decision) {
         return ask.isShared() && (decision.makesChunk() || decision == LayoutDecision.FRESH);
     }
 
     /**
-     * Whether the next writer may go on in the epoch of the last one (R2). An evicted session may
-     * not know that its lease is gone. If it still reads in this epoch, only a fresh one stops it.
+     * Whether the next writer may continue in the epoch of the previous one (R2). An evicted
+     * session may not know that it has lost its lease. If it still reads in this epoch, only a new
+     * epoch stops it.
      */
     protected boolean mayTakeOver(ChunkRow row, Ask ask) {
         WholeChunk before = ask.before();
@@ -247,8 +262,8 @@ public class LayoutRules {
     }
 
     /**
-     * The timeout doubles, twice at most. Otherwise hosts would end each other's long seals for
-     * ever.
+     * Whether a seal has timed out. The timeout doubles after each timed-out seal, at most twice,
+     * because hosts would otherwise abort each other's slow seals indefinitely.
      */
     final boolean isOverdue(Sealing sealing, long nowNs) {
         return nowNs - sealing.sinceNs() >= sealTimeoutNs << Math.min(2, sealing.timeouts());

@@ -40,33 +40,39 @@ import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeRow;
 
 /**
- * Gives chunks to sessions: in which epoch a session uses a chunk, who seals it, and what its last
- * writer handed over (R2, R3, R4). Confined to its driver, as the lease table beside it.
+ * Serves the chunk requests of sessions. It tracks in which epoch a session uses a chunk, who seals
+ * the chunk, and what its last writer handed over (R2, R3, R4). {@link LayoutRules} makes each
+ * decision; this class holds the in-memory state, makes conflicting requests wait, and tells the
+ * driver what to do next. Confined to its driver, like the lease table that it consults.
  *
- * @param <R> the driver's request
+ * @param <R> the driver's request type
  */
 public final class LayoutTable<R extends ChunkRequest> {
-    /* A request goes round until it has all its answers:
-     * 1. decide() answers what the tables and the leases allow, and names changes for the rest.
-     * 2. The driver records these changes together, syncs them before it answers, and calls onRecorded().
-     * 3. Where another request was faster, the chunk is decided anew.
+    /*
+     * A request loops through these steps until every chunk has a reply:
+     * 1. decide() replies where the tables and leases allow, and plans changes for the rest.
+     * 2. The driver records the changes together, syncs them before replying, and calls
+     * onRecorded().
+     * 3. If another request changed a chunk first, that chunk is decided again.
      *
-     * While a change is on its way into the log, its position is closed. The tables may show the new epoch already, but its
-     * sealer is not known here yet: another session would take the epoch for one that nobody seals, and end it. */
+     * While a change is being written to the log, its position is closed to other requests. The
+     * tables may already show the new epoch while its sealer is not yet known here, so another
+     * session would conclude that nobody is sealing the epoch, and end it.
+     */
 
-    /** Times that a chunk is decided anew because another request changed it in between. */
+    /** Maximum number of times that a chunk is decided again because another request changed it. */
     static final int ATTEMPTS_MAX = 4;
 
     /** The sealer of an epoch that the server seals. No session has this number. */
     private static final SessionId SERVER = new SessionId(0);
 
-    /** Seals that never ended are forgotten after this. The next asker draws a fresh epoch. */
+    /** Unfinished seals are forgotten after this time. The next requester gets a new epoch. */
     private static final long SEALING_KEPT_NS = 600_000_000_000L;
 
     /** Beyond this number the oldest seal is forgotten early. About 150 bytes each. */
     private static final int SEALINGS_MAX = 50_000;
 
-    /** About 150 bytes each. */
+    /** Maximum number of remembered hand-overs, at about 150 bytes each. */
     private static final int HANDED_OVER_MAX = 20_000;
 
     private final LeaseTable leases;
@@ -76,7 +82,9 @@ public final class LayoutTable<R extends ChunkRequest> {
 
     private final Map<ChunkId, Sealing> sealings = BoundedMap.fifo(SEALINGS_MAX);
 
-    /** The latest chunks that writers have handed over. All others need a fresh epoch. */
+    /**
+     * The chunks that writers have handed over most recently. Any other chunk needs a new epoch.
+     */
     private final Map<ChunkId, WholeChunk> handedOver = BoundedMap.fifo(HANDED_OVER_MAX);
 
     private final Set<ChunkPosition> closed = new LinkedHashSet<>();
@@ -84,18 +92,27 @@ public final class LayoutTable<R extends ChunkRequest> {
     /** Chunks whose replica set is about to change. A frozen chunk has several positions. */
     private final Set<ChunkId> changing = new LinkedHashSet<>();
 
-    /** Requests for a closed position, or for a chunk whose set is about to change. */
+    /**
+     * Requests that wait for a closed position, or for a chunk whose replica set is about to
+     * change.
+     */
     private List<R> behind = new ArrayList<>();
 
-    /** The volume of each snapshot that is being made or deleted. Their requests wait. */
+    /**
+     * The volume of each snapshot that is being created or deleted. Requests for these volumes
+     * wait.
+     */
     private final List<Integer> held = new ArrayList<>();
 
-    /** Sessions that may have a writer's layout, since their last YIELD. */
+    /** Sessions that may have obtained a writer's layout since their last YIELD. */
     private final Set<SessionId> writers = new LinkedHashSet<>();
 
     /** Chooses nodes for a new chunk. */
     public interface Placer {
-        /** Throws {@link FsException} when there are too few nodes; EAGAIN: ask again. */
+        /**
+         * Chooses the replica set. Throws {@link FsException} when there are too few nodes; EAGAIN
+         * means that the caller should retry.
+         */
         ReplicaSet position(int replicas, long epoch);
 
         /**
@@ -108,7 +125,7 @@ public final class LayoutTable<R extends ChunkRequest> {
 
     /** The driver's next step for a request. */
     public enum Next {
-        /** All answers are there. */
+        /** Every chunk of the request has a reply, which can now be sent. */
         ANSWER,
         /** Record its changes, then call {@link #onRecorded}. */
         RECORD,
@@ -125,7 +142,7 @@ public final class LayoutTable<R extends ChunkRequest> {
     }
 
     /**
-     * @param epochs draws a fresh epoch
+     * @param epochs allocates a new epoch
      */
     public LayoutTable(LeaseTable leases, LayoutRules rules, LongSupplier epochs, Placer placer) {
         this.leases = leases;
@@ -134,7 +151,9 @@ public final class LayoutTable<R extends ChunkRequest> {
         this.placer = placer;
     }
 
-    /** Decides a new request, or one that an input returned. */
+    /**
+     * Decides a new request, or a waiting request that another method of this table has returned.
+     */
     public Next decide(R request, Tables tables, long nowNs) {
         Invariant.check(request.pending.isEmpty(), "a request is decided after it was recorded");
         if (!request.unsettled.isEmpty()) {
@@ -171,11 +190,11 @@ public final class LayoutTable<R extends ChunkRequest> {
     }
 
     /**
-     * The answer that may go with a grant of READ, in the task that grants it (R13). Changes
-     * nothing.
+     * Returns the chunk reply that may be sent along with a READ grant, in the task that grants the
+     * lease (R13). Changes nothing.
      *
-     * @param request has one want, for reading
-     * @return null for a limited session, and unless the chunk is OPEN in an epoch of readers
+     * @param request asks for exactly one chunk, for reading
+     * @return null if the session is unprivileged or the chunk is not OPEN in a readers' epoch
      */
     public @Nullable ChunkAnswer withGrant(R request, Tables tables, long nowNs) {
         ChunkWant want = request.wants.getFirst();
@@ -205,7 +224,7 @@ public final class LayoutTable<R extends ChunkRequest> {
                         && changing.contains(tables.chunkAt(want.inode(), want.index())));
     }
 
-    /** The answer to a want, or null: then a change comes first. */
+    /** Returns the reply for one requested chunk, or null if a change must come first. */
     private @Nullable ChunkAnswer answer(
             R request,
             int i,
@@ -303,14 +322,19 @@ public final class LayoutTable<R extends ChunkRequest> {
                 : decision;
     }
 
-    /** Such an epoch never goes on: its writes would not stamp the file for later suspensions. */
+    /**
+     * Whether the session's epoch predates its suspension. Such an epoch is never continued,
+     * because its writes would not mark the file as changed for later suspensions.
+     */
     private boolean isFromBeforeSuspension(R request, @Nullable ChunkRow row) {
         return row != null
                 && row.lastWriter() == request.session.value()
                 && row.epoch() < leases.suspendedAt(request.session);
     }
 
-    /** The want of a session, as far as its rights go. Throws if they forbid it. */
+    /**
+     * Restricts a chunk request to what the session's permissions allow. Throws if they forbid it.
+     */
     private ChunkWant allowed(
             R request,
             ChunkWant want,
@@ -349,7 +373,7 @@ public final class LayoutTable<R extends ChunkRequest> {
         if (SessionPermissions.allows(tables, rights, inode, SessionPermissions.Use.WRITE)) {
             return want;
         }
-        // A reader of a SHARED epoch has to impose values, and so could write.
+        // A reader in a SHARED epoch has to write values back, and so could modify data.
         FsException.require(
                 !want.write() && want.use() != ChunkWant.Use.SHARED,
                 SessionPermissions.refusal(rights, SessionPermissions.Use.WRITE),
@@ -441,7 +465,9 @@ public final class LayoutTable<R extends ChunkRequest> {
                 null);
     }
 
-    /** Each node of the frozen chunk makes the copy from what it has (decision 0070). */
+    /**
+     * Plans a copy, which each node of the frozen chunk makes from its own replica (decision 0070).
+     */
     private Pending copy(ChunkWant want, ChunkRow row, long writer) {
         long created = epochs.getAsLong();
         return new Pending(
@@ -466,7 +492,7 @@ public final class LayoutTable<R extends ChunkRequest> {
         return new Pending(change, null, handedOver.get(row.id()));
     }
 
-    /** A writer has left the chunk with everything at every replica, and this is recorded. */
+    /** Notes a recorded hand-over, in which a writer left every replica of the chunk complete. */
     public void onHandedOver(WholeChunk whole) {
         handedOver.remove(whole.chunk());
         if (whole.counter() != 0) {
@@ -518,7 +544,7 @@ public final class LayoutTable<R extends ChunkRequest> {
     }
 
     /**
-     * The changes of a request did not get into the log, and the driver gives it up.
+     * Signals that the changes of a request did not reach the log, and that the driver abandons it.
      *
      * @return requests to be decided now
      */
@@ -529,10 +555,11 @@ public final class LayoutTable<R extends ChunkRequest> {
     }
 
     /**
-     * The replica set of a chunk is about to change (R9). Requests for the chunk wait until {@link
-     * #endChange}. Its position stays open: the old generations of a chunk all name that position.
+     * Signals that the replica set of a chunk is about to change (R9). Requests for the chunk wait
+     * until {@link #endChange}. Its position is not closed, because all old generations of a chunk
+     * name that position too.
      *
-     * @return false when the chunk is changing already, or its position is closed: try again later
+     * @return false if the chunk is already changing or its position is closed; try again later
      */
     public boolean beginChange(ChunkRow row) {
         return !closed.contains(new ChunkPosition(row.inode(), row.index()))
@@ -540,7 +567,7 @@ public final class LayoutTable<R extends ChunkRequest> {
     }
 
     /**
-     * The change is over.
+     * Signals that the change of the replica set has finished.
      *
      * @return requests to be decided now
      */
@@ -551,17 +578,17 @@ public final class LayoutTable<R extends ChunkRequest> {
     }
 
     /**
-     * A snapshot of the volume is being made or deleted. Its requests wait until each hold has its
-     * {@link #release}.
+     * Blocks the requests for a volume while one of its snapshots is created or deleted. They wait
+     * until every hold has been matched by a {@link #release}.
      */
     public void hold(int volume) {
         held.add(volume);
     }
 
     /**
-     * The record of the snapshot is durable, or has failed.
+     * Releases a hold once the snapshot's record is durable, or has failed.
      *
-     * @param yielded sessions that have answered YIELD during the hold
+     * @param yielded sessions that have replied to YIELD during the hold
      * @return requests to be decided now
      */
     public List<R> release(int volume, Collection<SessionId> yielded) {
@@ -576,8 +603,8 @@ public final class LayoutTable<R extends ChunkRequest> {
     }
 
     /**
-     * Whether a snapshot needs the session's answers. It may have dirty bytes, or a writer's
-     * layout.
+     * Whether a snapshot must wait for this session's replies, because the session may have dirty
+     * data or a writer's layout.
      */
     public boolean mayWrite(SessionId session) {
         return leases.isOpen(session)
@@ -597,7 +624,7 @@ public final class LayoutTable<R extends ChunkRequest> {
         return sealing != null && sealing.epoch() == epoch && sealing.sealer().equals(session);
     }
 
-    /** The seal of this epoch is over. */
+    /** Signals that the seal of this epoch has finished. */
     public void onSealed(ChunkId chunk, long epoch) {
         Sealing sealing = sealings.get(chunk);
         if (sealing != null && sealing.epoch() == epoch) {
@@ -605,7 +632,7 @@ public final class LayoutTable<R extends ChunkRequest> {
         }
     }
 
-    /** Time passed. */
+    /** Periodically forgets closed sessions and old unfinished seals. */
     public void onTick(long nowNs) {
         writers.removeIf(session -> !leases.isOpen(session));
         sealings.values().removeIf(sealing -> nowNs - sealing.sinceNs() > SEALING_KEPT_NS);

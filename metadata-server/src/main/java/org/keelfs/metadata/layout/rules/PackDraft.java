@@ -10,12 +10,13 @@ import org.keelfs.schema.Fragment;
 import org.keelfs.schema.PackRow;
 
 /**
- * A pack between BEGIN_PACK and COMMIT_PACK. It exists only in the leader's memory.
+ * An erasure-coded chunk (pack) that is being written, between BEGIN_PACK and COMMIT_PACK. It
+ * exists only in the leader's memory.
  *
- * @param chunk that the pack replaces; null: the position is empty
- * @param epoch in which the packer has read that chunk
- * @param pack without hashes and references, unless it exists
- * @param exists whether the pack is an equal one that has its row already
+ * @param chunk the chunk that the pack replaces, or null if the position is empty
+ * @param epoch the epoch in which the packer has read that chunk
+ * @param pack the pack's row, without hashes and references unless it already exists
+ * @param exists whether an identical pack already has a row and is reused
  */
 public record PackDraft(
         SessionId session,

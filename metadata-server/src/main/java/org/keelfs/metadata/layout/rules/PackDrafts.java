@@ -14,17 +14,18 @@ import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.SessionId;
 
 /**
- * The packs that are being written. No report may drop their fragments, and only they can be
- * committed. A restarted server has none. Confined to its driver.
+ * Tracks the erasure-coded chunks (packs) that are being written. Their fragments have no rows yet,
+ * and a node's report must not cause them to be deleted. Only a pack with a draft here can be
+ * committed. Drafts do not survive a server restart. Confined to its driver.
  */
 public class PackDrafts {
-    /** Drafts of a session. A further one ends the oldest. */
+    /** Maximum number of drafts per session. One more draft discards the oldest. */
     private static final int SESSION_MAX = 16;
 
     private final Map<SessionId, Map<ChunkPosition, PackDraft>> open = new LinkedHashMap<>();
     private final Set<ChunkId> fragments = new LinkedHashSet<>();
 
-    /** Adds a draft. Returns the drafts that it ends: their fragments are garbage. */
+    /** Adds a draft. Returns the drafts that it displaces, whose fragments are now garbage. */
     public List<PackDraft> add(PackDraft draft) {
         Map<ChunkPosition, PackDraft> own =
                 open.computeIfAbsent(draft.session(), _ -> new LinkedHashMap<>());
@@ -48,19 +49,19 @@ public class PackDrafts {
     }
 
     /**
-     * The commit of an open draft goes into the log. Nothing else ends the draft now, and its
-     * fragments stay until {@link #onEnded}.
+     * Signals that the commit of an open draft is being logged. Nothing else can discard the draft
+     * now, and its fragments stay protected until {@link #onEnded}.
      */
     public void onCommitting(PackDraft draft) {
         Objects.requireNonNull(open.get(draft.session())).remove(draft.at());
     }
 
-    /** The tables have the fragments of the draft, or never will. */
+    /** Stops protecting the draft's fragments, once the tables contain them or never will. */
     public void onEnded(PackDraft draft) {
         draft.newFragments().forEach(fragment -> fragments.remove(fragment.id()));
     }
 
-    /** Ends the drafts of the sessions that are over, and returns them. */
+    /** Discards the drafts of sessions that are no longer open, and returns them. */
     public List<PackDraft> endWithout(Predicate<SessionId> isOpen) {
         var ended = new ArrayList<PackDraft>();
         for (SessionId session : List.copyOf(open.keySet())) {

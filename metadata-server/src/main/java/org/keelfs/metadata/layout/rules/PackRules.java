@@ -25,17 +25,19 @@ import org.keelfs.schema.VolumeOwner;
 import org.keelfs.schema.VolumeRow;
 
 /**
- * Decides when a pack may take the place of a chunk (DESIGN, "Packs"). Pure.
+ * Decides when an erasure-coded chunk (pack) may replace a replicated chunk (DESIGN, "Packs").
+ * Pure.
  *
- * <p>A layout with the use FREEZE ends all writes in its epoch. So the chunk is as its packer has
- * read it while this epoch is current.
+ * <p>The replacement is safe only if the chunk has not changed since the packer read it. A layout
+ * with the use FREEZE ends all writes in its epoch, so the chunk is unchanged as long as that epoch
+ * is current.
  */
 public class PackRules {
     /**
-     * Throws unless the session may put a pack at this position now. EAGAIN: the chunk has changed,
-     * or moves.
+     * Throws unless the session may put a pack at this position now. EAGAIN means that the chunk
+     * has changed or is being moved.
      *
-     * @param chunk that is to be replaced; null: the position has to be empty
+     * @param chunk the chunk to be replaced, or null if the position must be empty
      */
     public final void require(
             Tables tables,
@@ -57,7 +59,7 @@ public class PackRules {
                 !file.attributes().isSharedDevice(),
                 Errno.EPERM,
                 "a shared block device is not packed");
-        // The server cannot check the contents, so a packer is a writer.
+        // The server cannot verify the contents, so packing needs write permission.
         FsException.require(
                 SessionPermissions.allows(tables, rights, file, SessionPermissions.Use.WRITE),
                 Errno.EACCES,
@@ -87,8 +89,8 @@ public class PackRules {
     }
 
     /**
-     * The owner of a private volume may delete its snapshots. So they need no protection from her
-     * packs.
+     * Whether the session's user owns this private volume. The owner may delete its snapshots, so
+     * they need no protection from the owner's packs.
      */
     private static boolean ownsVolume(Tables tables, SessionRights rights, InodeRow file) {
         return rights.isPerson()
@@ -120,8 +122,8 @@ public class PackRules {
         } else {
             tables.packs().putPack(draft.pack().withHashes(hashes));
         }
-        // A backup keeps the replicas, because a restore must not show what a limited packer has
-        // made up.
+        // A backup keeps the replicas, because a restore must not expose data that an unprivileged
+        // packer has fabricated.
         boolean staysHeld =
                 chunk != null
                         && draft.rights().isLimited()
@@ -156,7 +158,10 @@ public class PackRules {
                 "the metadata is restored: run `keelfs fsck --repair` first");
     }
 
-    /** Holds of backups do not count: they have nearly all cold files. */
+    /**
+     * Whether a visible snapshot has the chunk. The holds of backups are ignored, because they
+     * cover nearly all cold files.
+     */
     private static boolean isInSnapshot(
             Tables tables, int volume, ChunkPosition at, ChunkId chunk) {
         return tables.snapshots().shares(at.inode(), at.index())

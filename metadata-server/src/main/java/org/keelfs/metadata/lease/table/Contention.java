@@ -5,16 +5,16 @@ import org.keelfs.base.BoundedMap;
 import org.keelfs.model.InodeId;
 
 /**
- * Guesses which inodes have leases that move between sessions again and again. A wrong guess costs
- * speed only. Owned by the lease table.
+ * Detects inodes whose leases move back and forth between sessions. This is a heuristic, and a
+ * wrong guess costs only performance. Owned by the lease table.
  */
 final class Contention {
-    /** Hand-overs further apart than this are no contention. */
+    /** Lease transfers further apart than this do not indicate contention. */
     static final long WINDOW_NS = 2_000_000_000L;
 
     /**
-     * Hand-overs in a row that make contention. A file that is written here and then used there
-     * causes two.
+     * Number of consecutive transfers that indicate contention. A file that is written on one mount
+     * and then used on another causes two.
      */
     static final int HAND_OVERS = 3;
 

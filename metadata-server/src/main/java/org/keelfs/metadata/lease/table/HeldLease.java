@@ -12,7 +12,9 @@ final class HeldLease {
     LeaseMode mode;
     long generation;
 
-    /** Mode that the holder may keep after the recall; null: the lease is not recalled. */
+    /**
+     * Mode that the holder may keep after the recall, or null if the lease is not being recalled.
+     */
     @Nullable LeaseMode recallKeep;
 
     long recalledNs;

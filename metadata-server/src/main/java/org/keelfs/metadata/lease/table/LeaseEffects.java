@@ -14,18 +14,18 @@ public interface LeaseEffects extends RecallEffects {
      * The request may continue.
      *
      * @param leases one for each need of the request, in the same order; mode NONE for
-     *     RECALL_OTHERS
+     *     RECALL_OTHERS or RECALL_WRITER
      */
     void granted(long token, List<LeaseState> leases);
 
-    /** The session of the request has ended, or is ending. */
+    /** Refuses a request because its session has ended, or is ending. */
     void refused(long token);
 
     /**
-     * Record durably that the session is over, then call {@link LeaseTable#onEvicted}. Only then
-     * other sessions get its leases.
+     * Record durably that the session has ended, then call {@link LeaseTable#onEvicted}. Only then
+     * do other sessions get its leases.
      *
-     * @param why for the log
+     * @param why the reason, for the log
      */
     void evict(SessionId session, String why);
 
@@ -37,16 +37,19 @@ public interface LeaseEffects extends RecallEffects {
         evict(session, why);
     }
 
-    /** The session of the request has to resume, and asks again then. */
+    /**
+     * Aborts a request because its session has to resume first. The session then repeats the
+     * request.
+     */
     default void interrupted(long token) {
         refused(token);
     }
 
     /**
-     * Whether a session has a reason to keep its oldest recalled lease.
+     * Whether a session has a valid reason for not yet returning its oldest recalled lease.
      *
-     * @param progressed whether it holds WRITE, and claims progress since its last renewal
-     * @param waitedNs since the recall
+     * @param progressed whether it holds WRITE, and reports progress since its last renewal
+     * @param waitedNs time since the recall
      */
     default boolean excuses(SessionId session, InodeId inode, boolean progressed, long waitedNs) {
         return progressed;

@@ -11,7 +11,10 @@ public record LeaseNeed(InodeId inode, Kind kind) {
         WRITE,
         /** No other session has a lease while a command is applied. The session gets no lease. */
         RECALL_OTHERS,
-        /** The same, but other sessions may keep READ: they need not see the change. */
+        /**
+         * No other session has a WRITE lease while a command is applied. Others may keep READ,
+         * because they need not see the change. The session gets no lease.
+         */
         RECALL_WRITER;
 
         /** Whether a command has this need. Other sessions get no lease until it is applied. */
@@ -19,7 +22,7 @@ public record LeaseNeed(InodeId inode, Kind kind) {
             return this == RECALL_OTHERS || this == RECALL_WRITER;
         }
 
-        /** The mode with whose holders this need conflicts as little or as much. */
+        /** The lease mode that conflicts with the same holders as this need. */
         LeaseMode mode() {
             return this == READ || this == RECALL_WRITER ? LeaseMode.READ : LeaseMode.WRITE;
         }

@@ -19,26 +19,33 @@ import org.keelfs.model.Leasable;
 import org.keelfs.model.SessionId;
 
 /**
- * Leases by inode, the queues of waiting requests, and the recalls that these requests cause. Owned
- * by the lease table.
+ * Resolves lease conflicts. For each inode it keeps the current leases and a queue of waiting
+ * requests. It recalls the leases that block the first request of a queue, and grants a request
+ * once all its needs can be met together. Owned by the lease table.
  */
 final class LeaseQueues {
     /*
      * A request waits in the queues of all its inodes, and one number orders the requests in all
-     * queues. So the oldest request is first in all its queues, and two requests never wait for
-     * each other. Only the first request of a queue causes recalls: a recall for a later one would
-     * take the lease away from the first.
+     * queues. The oldest request is therefore first in all its queues, and two requests never wait
+     * for each other. Only the first request of a queue causes recalls, because a recall for a
+     * later one would take the lease away from the first.
      *
-     * Two kinds of requests pass the queue, because a session may need them before it can return a
-     * lease. A session that holds WRITE on an inode runs commands on it at once. A command goes
-     * before all others (urgent) when its session must return a WRITE lease that the command needs.
-     * Commands hold no lease, so they never block the others for long.
+     * Two kinds of requests bypass the queue, because a session may need them before it can return
+     * a lease. A session that holds WRITE on an inode runs commands on it at once. A command is
+     * urgent, and goes before all others, when its session must return a WRITE lease that the
+     * command needs. Commands hold no lease, so they never block the others for long.
      */
 
-    /** A mount returns so many settled files within the tenth of a second until the next tick. */
+    /**
+     * Size of a batch of recalls. A mount can return the leases of this many already flushed files
+     * in the tenth of a second before the next tick.
+     */
     private static final int RECALLED_TOGETHER_MAX = 1_000;
 
-    /** Recalls of that size in one tick: more leases than the server can grant in this time. */
+    /**
+     * Maximum number of recall batches per tick. This frees more leases than the server can grant
+     * in the same time.
+     */
     private static final int ASKED_TOGETHER_MAX = 16;
 
     private final LeaseTableConfig config;
@@ -51,16 +58,19 @@ final class LeaseQueues {
 
     private long lastGeneration;
 
-    /** No WRITE lease has ended in doubt since this generation. */
+    /** Since this generation, no WRITE lease has ended with a write of unknown outcome. */
     private long certainSince;
 
     private long leaseCount;
     private long leasesMax;
 
-    /** When leases were last recalled for lack of room. */
+    /** When leases were last recalled because their total exceeded the limit. */
     private OptionalLong crowdedNs = OptionalLong.empty();
 
-    /** Sessions may still reclaim leases. A request passes only by a lease of its own session. */
+    /**
+     * Whether sessions may still reclaim leases. During this grace period a request is granted only
+     * if its session already holds a sufficient lease.
+     */
     private boolean grace;
 
     LeaseQueues(LeaseTableConfig config, long generationFloor, LongSupplier lastEpoch) {
@@ -100,7 +110,10 @@ final class LeaseQueues {
         leasesMax = count;
     }
 
-    /** A quarter above the number at which leases are recalled; half while they are reclaimed. */
+    /**
+     * Whether the lease count exceeds the recall threshold by more than a quarter, or by more than
+     * half during the grace period.
+     */
     boolean isFull() {
         return leaseCount - leasesMax > leasesMax / (grace ? 2 : 4);
     }
@@ -114,8 +127,8 @@ final class LeaseQueues {
     }
 
     /**
-     * The sessions that a waiting session waits for, by inode: holders of leases, and sessions that
-     * came first.
+     * Returns, for each inode, the sessions that block a waiting session: lease holders, and
+     * sessions that are ahead of it in the queue.
      */
     Map<InodeId, Set<SessionId>> blockers(LeaseSession waiting) {
         var blockers = new LinkedHashMap<InodeId, Set<SessionId>>();
@@ -171,8 +184,8 @@ final class LeaseQueues {
     }
 
     /**
-     * Grants a lease above all limits, and before all waiting requests. Null when another session
-     * has a conflicting one.
+     * Grants a lease regardless of all limits, and ahead of all waiting requests. Returns null if
+     * another session has a conflicting lease.
      */
     @Nullable HeldLease grantAtOnce(LeaseSession session, Leasable id, LeaseMode mode) {
         for (HeldLease lease : inode(id).holders) {
@@ -196,7 +209,10 @@ final class LeaseQueues {
         return room && isFree(inode, session, kindOf(mode)) ? hold(session, id, mode) : null;
     }
 
-    /** Grants WRITE on a new inode of the session. Null when another session has a lease on it. */
+    /**
+     * Grants WRITE on an inode that the session has created. Returns null if another session has a
+     * lease on it.
+     */
     @Nullable HeldLease grantMade(LeaseSession session, InodeId id, long nowNs, LeaseEffects out) {
         HeldLease made = grantAtOnce(session, id, LeaseMode.WRITE);
         touch(id);
@@ -240,7 +256,7 @@ final class LeaseQueues {
         return locks == null || locks.holders.isEmpty() ? null : locks.holders.getFirst();
     }
 
-    /** Ends a lease on file locks. No request waits for such a lease. */
+    /** Releases a lease on file locks. No request waits for such a lease. */
     void dropLocks(HeldLease lease) {
         drop(lease);
         maybeForget(lease.object);
@@ -250,7 +266,9 @@ final class LeaseQueues {
         List.copyOf(session.leases.values()).forEach(this::breakLease);
     }
 
-    /** Ends a lease without its return. Writes under it are in doubt. */
+    /**
+     * Revokes a lease that its holder has not returned. The outcome of writes under it is unknown.
+     */
     private void breakLease(HeldLease lease) {
         if (lease.mode != LeaseMode.READ && lease.object instanceof InodeId) {
             certainSince = lastGeneration + 1;
@@ -282,7 +300,10 @@ final class LeaseQueues {
         }
     }
 
-    /** The session is suspended. Only the leases that a request still waits for are broken. */
+    /**
+     * Cancels the recalls of a session that has been suspended, so that only the leases for which a
+     * request still waits are broken.
+     */
     void cancelRecalls(LeaseSession session) {
         for (HeldLease lease : session.recalled.values()) {
             lease.recallKeep = null;
@@ -304,8 +325,8 @@ final class LeaseQueues {
     }
 
     /**
-     * No request is forgotten: the first one of a queue waits for a recall, or for its turn in
-     * another queue.
+     * Checks that no request is forgotten: the first one of a queue must be waiting for a recall,
+     * or for its turn in another queue.
      */
     private void checkHeadIsServed(LeasedInode inode) {
         LeaseRequest head = inode.queue.firstEntry().getValue();
@@ -354,7 +375,7 @@ final class LeaseQueues {
                 && !inode.hasConflict(request.session, need.kind());
     }
 
-    /** Makes {@link #settle} look at the queue of this inode again. */
+    /** Makes {@link #settle} check the queue of this inode again. */
     void touch(Leasable id) {
         touched.add(id);
     }
@@ -393,7 +414,7 @@ final class LeaseQueues {
         return null;
     }
 
-    /** Goes once round the needs, from the one that was not met the last time. */
+    /** Whether all needs are met. The check starts with the need that was unmet last time. */
     private boolean isReady(LeaseRequest request) {
         int count = request.needs.size();
         for (int i = 0; i < count; i++) {
@@ -458,7 +479,10 @@ final class LeaseQueues {
         }
     }
 
-    /** Recalls what stands against this need. Returns whether some lease was not recalled yet. */
+    /**
+     * Recalls the leases that conflict with this need. Returns whether any of them had not been
+     * recalled before.
+     */
     boolean recallFor(LeaseSession session, LeaseNeed need, long nowNs, LeaseEffects out) {
         LeasedInode inode = inodes.get(need.inode());
         if (inode == null || grace) {
@@ -513,7 +537,10 @@ final class LeaseQueues {
         }
     }
 
-    /** The session may need its commands on this inode before it can return the lease. */
+    /**
+     * Moves the session's commands on this inode to the front of their queues, because the session
+     * may need them to complete before it can return the lease.
+     */
     private void makeUrgent(LeaseSession session, InodeId id) {
         for (LeaseRequest request : List.copyOf(requests.values())) {
             boolean concerned =
@@ -531,7 +558,10 @@ final class LeaseQueues {
         }
     }
 
-    /** Recalls some more at a time, because it has to look for the oldest. */
+    /**
+     * Recalls the oldest leases of a session that is over its limit. It recalls a few more than
+     * necessary, because finding the oldest requires a search.
+     */
     private void recallOverflow(LeaseSession session, long nowNs, LeaseEffects out) {
         int over = session.kept() - config.leasesPerSessionMax();
         if (over > 0) {
@@ -549,7 +579,7 @@ final class LeaseQueues {
         for (LeaseSession session : sessions) {
             surplus += session.kept();
         }
-        // Mounts return their leases side by side, so several are asked.
+        // Mounts return their leases in parallel, so several are asked at once.
         for (int i = 0; i < sessions.size() && i < ASKED_TOGETHER_MAX && surplus > 0; i++) {
             LeaseSession most =
                     Collections.max(sessions, Comparator.comparingInt(LeaseSession::kept));
@@ -563,7 +593,7 @@ final class LeaseQueues {
         List<HeldLease> oldest =
                 session.leases.values().stream()
                         .filter(lease -> lease.recallKeep == null)
-                        // The lock table takes no hand-over during the grace period.
+                        // The lock table accepts no hand-over during the grace period.
                         .filter(lease -> !grace || lease.object instanceof InodeId)
                         .limit(count)
                         .toList();

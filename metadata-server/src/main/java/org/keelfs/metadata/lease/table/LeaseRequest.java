@@ -11,13 +11,16 @@ final class LeaseRequest {
     final LeaseSession session;
     final List<LeaseNeed> needs;
 
-    /** A listing needs hundreds of leases, and each lease that comes back asks for its kind. */
+    /**
+     * The needs indexed by inode, because a directory listing needs hundreds of leases and the kind
+     * is looked up for each lease that is returned.
+     */
     private final Map<InodeId, LeaseNeed.Kind> kinds = new LinkedHashMap<>();
 
-    /** The need that was not met at the last look. The next look begins here. */
+    /** Index of the need that was unmet at the last check. The next check starts here. */
     int unmet;
 
-    /** Place in every queue: the number of its arrival, or below zero for an urgent request. */
+    /** Sort key in every queue: the arrival number, or a negative value for an urgent request. */
     long order;
 
     LeaseRequest(long token, LeaseSession session, List<LeaseNeed> needs, long order) {

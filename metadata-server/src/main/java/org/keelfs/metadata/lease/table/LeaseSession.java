@@ -13,10 +13,13 @@ final class LeaseSession {
     final SessionId id;
     final Suspension suspension = new Suspension();
 
-    /** The session's own term, and the margin. After this silence its mount uses no lease. */
+    /**
+     * The session's lease term plus the margin. After this long without a renewal, its mount no
+     * longer uses any lease.
+     */
     final long silenceNs;
 
-    /** The lease that the session used longest ago is first: each look at a lease moves it back. */
+    /** The session's leases in least-recently-used order. Every lookup moves a lease to the end. */
     final Map<Leasable, HeldLease> leases = new LinkedHashMap<>(16, 0.75f, true);
 
     /** Recalled leases, the oldest recall first. */
@@ -28,18 +31,21 @@ final class LeaseSession {
     long recallsSentNs;
     boolean reclaiming;
 
-    /** Since when other sessions need file locks of this one; null: they need none. */
+    /**
+     * Since when other sessions have needed file locks of this session, or null if they need none.
+     */
     @Nullable Long wantedNs;
 
     /**
-     * Every call is refused. The suspension or eviction follows when the last renewal has run out.
+     * Whether every call of the session is refused. Its suspension or eviction follows when the
+     * last renewal has expired.
      */
     boolean condemned;
 
     /** The end of the session is being recorded. */
     boolean evicting;
 
-    /** Progress in answering recalls, which postpones the session's suspension. */
+    /** Progress in responding to recalls, which postpones the session's suspension. */
     static final class FlushProgress {
         /** The counter in the session's last renewal. */
         long reported;
@@ -48,7 +54,8 @@ final class LeaseSession {
         long atNs;
 
         /**
-         * Whether the session is below the role root, so that its progress counts only for a while.
+         * Whether the session is unprivileged (below the role root), in which case its progress is
+         * accepted only for a limited time.
          */
         boolean isDistrusted;
     }
@@ -78,13 +85,16 @@ final class LeaseSession {
         return !condemned && !evicting && suspension.stage == stage;
     }
 
-    /** Whether a record about the session is on its way. No deadline counts meanwhile. */
+    /**
+     * Whether a change of the session's state is being written to the log. No deadline applies
+     * during that time.
+     */
     boolean isRecording() {
         return evicting || suspension.stage == Suspension.Stage.RECORDING;
     }
 
     /**
-     * A command shows that the session uses these leases. Without this, a mount that fills a
+     * Marks the leases that a request names as recently used. Without this, a mount that fills a
      * directory would lose the directory's lease first of all.
      */
     void onUse(List<LeaseNeed> needs) {
@@ -113,13 +123,13 @@ final class LeaseSession {
         if (sinceNs == null) {
             return heardNs + Math.max(config.abandonNs(), silenceNs);
         }
-        // A session that was silent for long may just have woken up: it gets the time of one
-        // recall.
+        // A long-unresponsive session may just have woken up, so it gets one recall interval to
+        // respond.
         return Math.max(heardNs + silenceNs, sinceNs + config.recallRepeatNs());
     }
 
     long stallDeadlineNs(LeaseTableConfig config) {
-        // A session without a renewal since the recall is silent, not stuck.
+        // A session that has not renewed since the recall is unresponsive, not stalled.
         return recalled.isEmpty() || condemned || heardNs < oldestRecallNs()
                 ? Long.MAX_VALUE
                 : Math.max(oldestRecallNs(), progress.atNs) + config.stallNs();

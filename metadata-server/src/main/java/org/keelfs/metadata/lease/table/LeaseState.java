@@ -7,9 +7,9 @@ import org.keelfs.model.InodeId;
  * A lease as the server reports it to the holder.
  *
  * @param mode NONE when nothing is held
- * @param generation grows over all grants of the table; 0 with NONE
- * @param since the highest epoch that was drawn before the session got the lease, in any mode. The
- *     session has held the lease without a gap while all higher epochs were drawn.
+ * @param generation increases across all grants of the table; 0 with NONE
+ * @param since the highest epoch that was allocated before the session got the lease, in any mode.
+ *     The session has held the lease without a gap while all higher epochs were allocated.
  */
 public record LeaseState(InodeId inode, LeaseMode mode, long generation, long since) {
     public static LeaseState none(InodeId inode) {

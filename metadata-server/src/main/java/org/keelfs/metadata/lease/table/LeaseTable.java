@@ -15,22 +15,28 @@ import org.keelfs.model.Leasable;
 import org.keelfs.model.SessionId;
 
 /**
- * The server's half of the leases: decides on grants, recalls and evictions. Confined to its
- * driver.
+ * The server's half of the lease protocol. Leases let mounts cache or change an inode without
+ * asking the server, so this table ensures that no two sessions hold conflicting ones. It grants
+ * leases, recalls them when another session needs them, and suspends or evicts sessions that are
+ * unreachable or do not return them. It does no I/O: the driver passes in events with the time, and
+ * carries out the {@link LeaseEffects}. Confined to its driver.
  */
 public final class LeaseTable {
     private static final String UNRETURNED = "it did not return leases or locks";
 
-    /** A session that renews may reclaim for this many times its term and margin. */
+    /** A session that keeps renewing may reclaim for this multiple of its term plus margin. */
     private static final int RECLAIM_TERMS_MAX = 4;
 
     /** A suspended session is evicted after 7 days. */
     public static final long SUSPENDED_NS_MAX = 7 * 86_400_000_000_000L;
 
-    /** Files that a mount flushes together on a slow link. */
+    /**
+     * In a full table, progress excuses a session only up to this many recalled leases. It is the
+     * number of files that a mount flushes together on a slow link.
+     */
     private static final int EXCUSED_RECALLS_MAX = 16;
 
-    /** Progress excuses a limited session only for this long after its oldest recall. */
+    /** Progress excuses an unprivileged session only for this long after its oldest recall. */
     public static final long LIMITED_RECALL_NS_MAX = 120_000_000_000L;
 
     private final LeaseTableConfig config;
@@ -43,7 +49,7 @@ public final class LeaseTable {
 
     /**
      * @param generationFloor the highest generation that an earlier run of the server may have used
-     * @param lastEpoch the last epoch that was drawn. New leases carry it as {@link
+     * @param lastEpoch supplies the last epoch that was allocated. New leases carry it as {@link
      *     LeaseState#since}
      */
     public LeaseTable(LeaseTableConfig config, long generationFloor, LongSupplier lastEpoch) {
@@ -52,17 +58,17 @@ public final class LeaseTable {
         this.lastEpoch = lastEpoch;
     }
 
-    /** A new session begins, with the term of this table. */
+    /** Opens a new session with this table's lease term. */
     public void onOpen(SessionId session, long nowNs) {
         var opened = new LeaseSession(session, config.termNs() + config.marginNs(), nowNs);
         Invariant.check(sessions.put(session, opened) == null, "a session opened twice");
     }
 
     /**
-     * The server has restarted, and these sessions may still hold leases. The table grants no other
-     * leases until each session has reclaimed, or was silent for too long.
+     * Starts the grace period after a server restart, because these sessions may still hold leases.
+     * The table grants no other leases until each session has reclaimed or has timed out.
      *
-     * @param onRecord the term that each session was given
+     * @param onRecord the lease term that each session was given
      */
     public void onRestart(Map<SessionId, Long> onRecord, long nowNs) {
         Invariant.check(sessions.isEmpty(), "a restart with open sessions");
@@ -88,8 +94,8 @@ public final class LeaseTable {
     }
 
     /**
-     * No call has reached this server since its start. So the time until now is no silence of its
-     * sessions.
+     * Restarts the sessions' timeouts. Called while no call has reached this server since its
+     * start, because the sessions cannot be considered unresponsive for that time.
      */
     public void onUnreached(long nowNs) {
         restartedNs = nowNs;
@@ -108,7 +114,7 @@ public final class LeaseTable {
         return session == null ? 0 : nowNs - session.heardNs;
     }
 
-    /** Whether sessions may still reclaim leases of before the restart. */
+    /** Whether sessions may still reclaim the leases that they held before the restart. */
     public boolean isGrace() {
         return queues.isGrace();
     }
@@ -120,11 +126,11 @@ public final class LeaseTable {
     }
 
     /**
-     * The session renews its leases.
+     * Renews a session's leases.
      *
      * @param progress number of steps that the session has made towards returning recalled leases
-     * @param reclaimed whether the session has reclaimed all leases of before the restart
-     * @return false when the session is over, or is about to be suspended
+     * @param reclaimed whether the session has reclaimed all leases that it held before the restart
+     * @return false if the session has ended, or is about to be suspended
      */
     public boolean onRenew(
             SessionId session, long progress, boolean reclaimed, long nowNs, LeaseEffects out) {
@@ -146,7 +152,11 @@ public final class LeaseTable {
         return true;
     }
 
-    /** All programs of a returning host wait for its leases, so silent nodes are no excuse then. */
+    /**
+     * Whether the session may take longer to return its oldest recalled lease. Unreachable nodes
+     * are no excuse while a suspended host waits to resume, because all its applications wait for
+     * its leases.
+     */
     private boolean isExcused(LeaseSession s, boolean progressed, long nowNs, LeaseEffects out) {
         HeldLease oldest = s.recalled.isEmpty() ? null : s.recalled.values().iterator().next();
         return oldest != null
@@ -171,8 +181,8 @@ public final class LeaseTable {
     }
 
     /**
-     * Other sessions need file locks of this one. If it is silent, it is evicted as early as for a
-     * recalled lease.
+     * Notes that other sessions need file locks of this one. If it is unresponsive, it is evicted
+     * as early as it would be for a recalled lease.
      */
     public void onWanted(SessionId session, long nowNs) {
         LeaseSession s = sessions.get(session);
@@ -184,7 +194,7 @@ public final class LeaseTable {
     /**
      * Grants the lease on the file locks of an inode. The lock table decides when.
      *
-     * @return false when the session is over, or another session has this lease
+     * @return false if the session has ended, or another session has this lease
      */
     public boolean grantLocks(SessionId session, InodeId id) {
         LeaseSession s = sessions.get(session);
@@ -210,7 +220,9 @@ public final class LeaseTable {
         }
     }
 
-    /** The holder has handed over the file locks of an inode, which ends their lease. */
+    /**
+     * Releases the lease on the file locks of an inode, after its holder has handed the locks over.
+     */
     public void onLocksReturned(InodeId id, long nowNs) {
         HeldLease lease = queues.onLocksOf(id);
         if (lease != null) {
@@ -224,11 +236,14 @@ public final class LeaseTable {
         remove(session, nowNs, out);
     }
 
-    /** The driver ends the session: its mount has started again, or its volume is gone. */
+    /**
+     * Evicts a session at the driver's request, because its mount has restarted or its volume is
+     * gone.
+     */
     public void onEvict(SessionId session, String why, long nowNs, LeaseEffects out) {
         LeaseSession s = sessions.get(session);
         if (s != null && !s.evicting) {
-            // A condemned mount opens its next session without having started again.
+            // A condemned mount opens its next session without having restarted.
             evict(s, s.condemned ? UNRETURNED : why, out);
             queues.settle(nowNs, out);
         }
@@ -241,10 +256,12 @@ public final class LeaseTable {
     }
 
     /**
-     * A request for leases, or a command. The table answers with granted or refused, now or later.
+     * Submits a request for leases, or a command. The table responds with granted or refused, now
+     * or later.
      *
-     * @param token the driver's number for the request, not in use
-     * @param needs at most one for each inode; all of them RECALL_OTHERS (a command), or none
+     * @param token the driver's number for the request, which must not be in use
+     * @param needs at most one for each inode; either all of them are of a command, or
+     *     none is
      */
     public void onRequest(
             long token, SessionId session, List<LeaseNeed> needs, long nowNs, LeaseEffects out) {
@@ -275,7 +292,7 @@ public final class LeaseTable {
     }
 
     /**
-     * The session will most likely need this soon. Recalls what others hold of it, and grants
+     * Recalls the leases that conflict with a need that the session will probably have soon. Grants
      * nothing.
      */
     public void onExpected(SessionId session, LeaseNeed need, long nowNs, LeaseEffects out) {
@@ -320,11 +337,12 @@ public final class LeaseTable {
     }
 
     /**
-     * The session has created this inode under a number of its own, and has held WRITE on it since
-     * then. So the table grants the lease even above the limit of the session (the oldest leases
-     * are then recalled), and while other sessions reclaim.
+     * Registers the WRITE lease on an inode that the session has created under one of its own inode
+     * numbers. The session has held WRITE since the creation, so the table grants the lease even
+     * above the session's limit (its oldest leases are then recalled), and while other sessions
+     * reclaim.
      *
-     * @return null when the session is over, or another session has a lease on the inode
+     * @return null if the session has ended, or another session has a lease on the inode
      */
     public @Nullable LeaseState onMade(
             SessionId session, InodeId id, long nowNs, LeaseEffects out) {
@@ -337,7 +355,7 @@ public final class LeaseTable {
         return stateOf(lease);
     }
 
-    /** Whether the session may still reclaim leases of before the restart. */
+    /** Whether the session may still reclaim the leases that it held before the restart. */
     public boolean isReclaiming(SessionId session) {
         LeaseSession s = sessions.get(session);
         return queues.isGrace() && s != null && s.reclaiming;
@@ -387,19 +405,20 @@ public final class LeaseTable {
     }
 
     /**
-     * The last epoch that was drawn before the last eviction or suspension; 0 when there was none.
+     * The last epoch that was allocated before the last eviction or suspension, or 0 if there was
+     * none.
      */
     public long lastEviction() {
         return lastEviction;
     }
 
-    /** The caller of this request does not wait any more. */
+    /** Cancels a request whose caller has stopped waiting. */
     public void onCancel(long token, long nowNs, LeaseEffects out) {
         queues.leave(token);
         queues.settle(nowNs, out);
     }
 
-    /** A return without a write in doubt. */
+    /** Returns a lease under which the outcome of every write is known. */
     LeaseState onReturn(
             SessionId session,
             InodeId id,
@@ -437,7 +456,10 @@ public final class LeaseTable {
         return queues.isContended(id, nowNs);
     }
 
-    /** The limit of all leases if some were recalled for it since this time, or else 0. */
+    /**
+     * Returns the limit on the total number of leases if it has caused recalls since this time,
+     * otherwise 0.
+     */
     public long reachedLimit(long sinceNs) {
         return queues.crowdedNs().stream().anyMatch(atNs -> atNs - sinceNs > 0)
                 ? queues.leasesMax()
@@ -449,16 +471,16 @@ public final class LeaseTable {
         queues.setLeasesMax(count);
     }
 
-    /** A tick of a server that has passed on all calls. */
+    /** Checks the deadlines, for a server that has no queued calls. */
     public void onTick(long nowNs, LeaseEffects out) {
         onTick(nowNs, nowNs, out);
     }
 
     /**
-     * Time has passed.
+     * Checks the deadlines of all sessions.
      *
      * @param servedNs the table has seen all calls that arrived before this time. A later renewal
-     *     may still wait (R10)
+     *     may still be queued (R10)
      */
     public void onTick(long nowNs, long servedNs, LeaseEffects out) {
         if (queues.isGrace()) {
@@ -487,7 +509,7 @@ public final class LeaseTable {
         queues.settle(nowNs, out);
     }
 
-    /** Time of the next {@link #onTick}; {@link Long#MAX_VALUE}: none is needed. */
+    /** When {@link #onTick} is next due, or {@link Long#MAX_VALUE} if no tick is needed. */
     public long nextDeadlineNs() {
         if (queues.leaseCount() > queues.leasesMax()) {
             return Long.MIN_VALUE;
@@ -504,14 +526,15 @@ public final class LeaseTable {
         return next;
     }
 
-    /** Whether so many recalled leases are not returned that no call may ask for further ones. */
+    /** Whether so many recalled leases are outstanding that no call may request more leases. */
     public boolean isFull() {
         return queues.isFull();
     }
 
     /**
-     * A limited session could keep one lease for ever by returning others, whether it takes these
-     * for the purpose or has collected many recalls and answers them slowly.
+     * Counts the return of a lease as progress. This is restricted for an unprivileged session,
+     * which could otherwise keep one lease indefinitely by returning others: it could acquire them
+     * for that purpose, or collect many recalls and respond to them slowly.
      */
     private void noteReturn(HeldLease lease, long nowNs) {
         LeaseSession session = lease.session;
@@ -538,8 +561,9 @@ public final class LeaseTable {
     }
 
     /**
-     * A session may use bytes that it cached under this generation or a later one, while the inode
-     * has the same version: every write since then has changed the version.
+     * Returns the oldest generation whose cached data can be trusted. A session may use data that
+     * it cached under this generation or a later one while the inode has the same version, because
+     * every write since then has changed the version.
      */
     public long certainSince() {
         return queues.certainSince();
@@ -549,7 +573,7 @@ public final class LeaseTable {
         return queues.waitingCount();
     }
 
-    /** Laws that hold between any two inputs. Walks everything. */
+    /** Checks the invariants that hold between any two inputs. Walks the whole table. */
     public void invariants() {
         queues.invariants();
     }
@@ -557,9 +581,10 @@ public final class LeaseTable {
     // ---- suspension ----
 
     /**
-     * From now on the table suspends this session when it is silent or stuck.
+     * From now on, the table suspends this session instead of evicting it when it is unresponsive
+     * or stalled.
      *
-     * @param lastEpoch of its last suspension, or 0
+     * @param lastEpoch epoch of its last suspension, or 0
      */
     public void allowSuspension(SessionId id, long lastEpoch) {
         if (sessions.get(id) instanceof LeaseSession s && s.isActive() && !s.suspension.allowed) {
@@ -600,8 +625,8 @@ public final class LeaseTable {
     }
 
     /**
-     * The incarnation of the server as this session sees it. A suspension ends its earlier calls
-     * and answers, as a restart does.
+     * The incarnation of the server as this session sees it. Like a restart, a suspension
+     * invalidates the session's earlier calls and replies.
      */
     public long incarnation(SessionId id, long ofServer) {
         return Math.max(
@@ -609,7 +634,7 @@ public final class LeaseTable {
                 sessions.get(id) instanceof LeaseSession s ? s.suspension.incarnation : 0);
     }
 
-    /** Age of the oldest recall that the session has not answered, or 0. */
+    /** Age of the oldest recall to which the session has not responded, or 0. */
     public long recalledNs(SessionId id, long nowNs) {
         return sessions.get(id) instanceof LeaseSession s && !s.recalled.isEmpty()
                 ? nowNs - s.oldestRecallNs()
@@ -617,10 +642,10 @@ public final class LeaseTable {
     }
 
     /**
-     * The suspension is durable. Waiting requests break the leases in their way.
+     * Signals that the suspension is durable. Waiting requests break the leases that block them.
      *
-     * @param epoch of the suspension
-     * @param incarnation a fresh epoch; 0 for a suspension of an earlier term
+     * @param epoch epoch of the suspension
+     * @param incarnation a newly allocated epoch, or 0 for a suspension from an earlier term
      * @param ageNs how long the session has been suspended
      */
     public void onSuspended(
@@ -642,9 +667,9 @@ public final class LeaseTable {
     }
 
     /**
-     * A suspended session asks for all WRITE leases that it needs, as in {@link #onRequest}. It
-     * stays suspended until it gets them all at once. So it keeps nobody waiting while it waits,
-     * and no deadlock can form.
+     * Requests all WRITE leases that a suspended session needs, as in {@link #onRequest}. The
+     * session stays suspended until it gets them all at once, so that it blocks nobody while it
+     * waits and no deadlock can form.
      */
     public void onBeginResume(
             long token, SessionId id, List<LeaseNeed> needs, long nowNs, LeaseEffects out) {
@@ -652,8 +677,8 @@ public final class LeaseTable {
     }
 
     /**
-     * The driver records the resumption of a session that {@link #isResuming}, and calls {@link
-     * #onResumed}.
+     * Ends the reclaims of a session that {@link #isResuming}. The driver then records the
+     * resumption and calls {@link #onResumed}.
      */
     public void onReclaimsEnded(SessionId id) {
         if (sessions.get(id) instanceof LeaseSession s) {
@@ -703,8 +728,9 @@ public final class LeaseTable {
     }
 
     /**
-     * Renewals extend this time only up to a limit, because all other sessions wait. A mount does
-     * not extend its leases before it has reclaimed them.
+     * The time by which a session must have reclaimed. Renewals extend it only up to a limit,
+     * because all other sessions are waiting. A mount does not extend its leases before it has
+     * reclaimed them.
      */
     private long reclaimDeadlineNs(LeaseSession session) {
         return Math.min(

@@ -1,7 +1,7 @@
 package org.keelfs.metadata.lease.table;
 
 /**
- * Times and limits of the server's lease table. Durations are in nanoseconds.
+ * Timeouts and limits of the server's lease table. Durations are in nanoseconds.
  *
  * @param termNs a new session stops using its leases this long after its last renewal, by its own
  *     clock
@@ -9,11 +9,11 @@ package org.keelfs.metadata.lease.table;
  *     speeds
  * @param stallNs a session that renews is evicted when it neither returns a recalled lease nor
  *     makes progress for this long
- * @param abandonNs a silent session is evicted after this time, even when no other session needs
- *     its leases
- * @param recallRepeatNs an unanswered recall is sent again after this time
+ * @param abandonNs an unresponsive session is evicted after this time, even when no other session
+ *     needs its leases
+ * @param recallRepeatNs a recall that gets no response is sent again after this time
  * @param leasesPerSessionMax beyond this number the oldest leases of a session are recalled
- * @param leasesMax beyond this number in all sessions, the oldest leases of the session with the
+ * @param leasesMax beyond this total for all sessions, the oldest leases of the session with the
  *     most are recalled
  */
 public record LeaseTableConfig(

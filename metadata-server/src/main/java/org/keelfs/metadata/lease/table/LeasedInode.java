@@ -26,7 +26,7 @@ final class LeasedInode {
     /** Sessions whose commands on this inode are not durable yet, once for each command. */
     final List<LeaseSession> applying = new ArrayList<>(0);
 
-    /** Waiting requests by {@link LeaseRequest#order}. To be read only. */
+    /** Waiting requests by {@link LeaseRequest#order}. Other classes must not modify it. */
     NavigableMap<Long, LeaseRequest> queue = NOBODY;
 
     LeasedInode(Leasable id) {
@@ -58,9 +58,10 @@ final class LeasedInode {
             return false;
         }
         return switch (kind) {
-            // During a recall the mount cannot keep a new grant, but can use the answer once.
-            // Only under WRITE may a session see its own command early: no other session can see
-            // the older state, also if a failover loses the command until it is sent again.
+            // During a recall the mount cannot keep a new grant, but can use the reply once. A
+            // session may see its own command early only under WRITE, because then no other
+            // session can see the older state, even if a failover loses the command until it is
+            // resent.
             case READ -> own.mode == LeaseMode.WRITE || applying.isEmpty();
             case RECALL_WRITER -> true;
             case WRITE -> own.mode == LeaseMode.WRITE && own.recallKeep == null;

@@ -7,8 +7,8 @@ import org.keelfs.model.SessionId;
 /** Sends the recalls of the lease table. */
 public interface RecallEffects {
     /**
-     * Ask the holder to return this generation; {@code keep} may stay. The table may repeat a
-     * recall.
+     * Asks the holder to return this generation of a lease, keeping at most the mode {@code keep}.
+     * The table may repeat a recall.
      */
     void recall(SessionId holder, Leasable object, long generation, LeaseMode keep);
 }

@@ -5,23 +5,23 @@ final class Suspension {
     enum Stage {
         /** The session is not suspended. */
         NONE,
-        /** Its suspension or its resumption is on its way into the log. */
+        /** The session's suspension or resumption is being written to the log. */
         RECORDING,
-        /** A conflict breaks its leases and locks at once. */
+        /** A conflict breaks the session's leases and locks at once. */
         SUSPENDED,
-        /** It reclaims. Others wait for its leases again. */
+        /** The session is reclaiming, and other sessions wait for its leases again. */
         RESUMING
     }
 
-    /** False: the session is evicted instead. */
+    /** Whether the session may be suspended. If not, it is evicted instead. */
     boolean allowed;
 
     Stage stage = Stage.NONE;
 
-    /** Of the last suspension, or 0. */
+    /** Epoch of the last suspension, or 0. */
     long epoch;
 
-    /** Grows with each suspension in this term, also with one that ends a resumption. */
+    /** Increases with each suspension in this term, including one that interrupts a resumption. */
     long incarnation;
 
     long expiresNs;

@@ -24,29 +24,33 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 
 /**
- * The server's half of file locks: the locks, and the last answer to each session. Sessions reclaim
- * this state after a restart. Confined to its driver, as the lease table beside it.
+ * The server's half of file locking, which makes fcntl(2) and flock(2) locks work across mounts. It
+ * grants locks, queues conflicting requests, and delegates the locks of a file to a session that is
+ * its only user. It also keeps the last reply to each session, so that a repeated request takes
+ * effect only once. The state is in memory, and sessions reclaim it after a restart. Confined to
+ * its driver, like the lease table that it uses.
  */
 public final class LockTable {
     /*
-     * Every request takes effect once. A session sends one request at a time for each inode, and
-     * its numbers grow. The table keeps the last answer: a repeated request gets this answer and
-     * changes nothing, and a delayed request has no effect after a later one. A session has one
-     * sequence of numbers for all inodes, so one floor is enough for all forgotten inodes. A new
-     * request may lie below the floor. It gets STALE, and the session sends it again under a new
+     * Every request takes effect once. A session sends one request at a time for each inode, with
+     * increasing sequence numbers. The table keeps the last reply, so that a repeated request gets
+     * that reply and changes nothing, and a delayed request has no effect after a later one. A
+     * session uses one sequence for all inodes, so one floor is enough for all forgotten inodes. A
+     * new request may lie below the floor. It gets STALE, and the session resends it under a new
      * number. That is safe, because nothing that still matters was forgotten.
      *
-     * The server delegates the locks of an inode to a session that is alone on it. The delegation
-     * is a lease of the lease table, which repeats its recall and evicts a holder that ignores it.
-     * A session that causes a recall asks again later, so no request waits here for its answer.
+     * The server delegates the locks of an inode to a session that is its only user. The
+     * delegation is a lease of the lease table, which repeats its recall and evicts a holder that
+     * ignores it. A session that causes a recall retries later, so no request waits here for its
+     * reply.
      */
 
-    /** Heap for a range or a wait, and for a session's use of an inode. */
+    /** Heap bytes for a range or a wait. The next constant is for a session's use of an inode. */
     private static final int RANGE_BYTES = 200;
 
     private static final int INODE_BYTES = 700;
 
-    /** A table without room looks for idle inodes this often. */
+    /** When memory is exhausted, the table looks for idle inodes at most this often. */
     private static final long HURRIED_SWEEP_NS = 100_000_000;
 
     private final LockTableConfig config;
@@ -77,7 +81,7 @@ public final class LockTable {
         }
     }
 
-    /** The last request of a session on an inode, with its answer. */
+    /** The last request of a session on an inode, with its reply. */
     private record Answered(long sequence, LockAnswer answer) {}
 
     /** Locks of one inode. Kept for a while after the last use. */
@@ -89,13 +93,13 @@ public final class LockTable {
         /** Sessions that asked while another one had the delegation. */
         final Set<SessionId> askers = new LinkedHashSet<>();
 
-        /** Until then the locks are not delegated. */
+        /** The locks are not delegated before this time. */
         long quietAtNs;
     }
 
     /**
-     * @param holders the key under which a session takes memory: the session itself, or what all
-     *     limited sessions of its certificate share
+     * @param holders gives the key to which a session's memory is charged: the session itself, or a
+     *     key shared by all unprivileged sessions of its certificate
      */
     public LockTable(
             LockTableConfig config, LeaseTable leases, Function<SessionId, Object> holders) {
@@ -155,7 +159,10 @@ public final class LockTable {
         return answer;
     }
 
-    /** Locks that a mount has already, and their release, may go beyond the share for new ones. */
+    /**
+     * Whether the memory budget allows the request. Locks that a mount already holds, and their
+     * release, may exceed the share that applies to new locks.
+     */
     private boolean hasRoom(SessionId session, LockOp op, boolean firstUse) {
         int ranges =
                 switch (op) {
@@ -180,7 +187,7 @@ public final class LockTable {
         if (!(op instanceof LockOp.Lock || op instanceof LockOp.Test)) {
             return LockAnswer.of(Status.GRACE);
         }
-        // A delayed copy of this request must not take effect when there is room again.
+        // A delayed copy of this request must not take effect once memory is available again.
         LockAnswer answer = LockAnswer.of(Status.TOO_MANY);
         Inode inode = inodes.get(id);
         if (inode != null && s.inodes.contains(id)) {
@@ -191,7 +198,7 @@ public final class LockTable {
         return answer;
     }
 
-    /** Forgets the inodes without locks now. */
+    /** Frees memory by forgetting the inodes without locks, ahead of the regular sweep. */
     private void hurry(long nowNs) {
         if (hurriedNs == null || nowNs - hurriedNs >= HURRIED_SWEEP_NS) {
             hurriedNs = nowNs;
@@ -199,7 +206,10 @@ public final class LockTable {
         }
     }
 
-    /** Two sessions that take turns are faster when the server keeps the locks. */
+    /**
+     * Postpones delegation when the user changes, because two sessions that take turns are faster
+     * if the server keeps the locks.
+     */
     private void noteUser(Inode inode, SessionId session, long nowNs) {
         if (inode.lastUser != null && !inode.lastUser.equals(session)) {
             inode.quietAtNs = nowNs + config.quietNs();
@@ -279,7 +289,7 @@ public final class LockTable {
         if (conflict == null) {
             waits.grant(id, wanted, out);
             // The holder of a delegation takes exclusive locks without asking. A suspended session
-            // would not learn of them, because a shared lock leaves no stamp for them.
+            // would not learn of them, because a shared lock leaves no change stamp on the inode.
             boolean mayDelegate = wanted.exclusive() || !leases.isAnySuspended();
             return new LockAnswer(
                     Status.DONE,
@@ -361,9 +371,7 @@ public final class LockTable {
 
     // ---- suspension ----
 
-    /**
-     * Ends the delegation or the locks of suspended sessions that stand in the way of a request.
-     */
+    /** Revokes the delegation or the locks of suspended sessions that block a request. */
     private void breakSuspended(InodeId id, Inode inode, LockOp op, long nowNs, LockEffects out) {
         Set<SessionId> blockers = new LinkedHashSet<>();
         if (delegatedTo(id) instanceof SessionId holder) {
@@ -390,8 +398,9 @@ public final class LockTable {
     }
 
     /**
-     * The lease table has suspended the session. Its waits end, and its saved answers count no
-     * more. Others ask again: only a request, which stamps its inode, breaks a lock.
+     * Handles the suspension of a session. Its waits are cancelled, and its saved replies become
+     * invalid. Other sessions are told to repeat their requests, because only a request, which
+     * stamps its inode, breaks a lock.
      */
     public void onSuspended(SessionId session, LockEffects out) {
         Session s = session(session);
@@ -414,8 +423,9 @@ public final class LockTable {
     }
 
     /**
-     * The reclaim replaces what the table has of the session, because the mount may have missed
-     * answers. The driver has checked the stamp, unless the session is among the {@link #holders}.
+     * Handles a reclaim by a resuming session. The reclaim replaces the table's state for the
+     * session, because the mount may have missed replies. The driver has checked the inode's stamp,
+     * unless the session is among the {@link #holders}.
      */
     private LockAnswer resume(
             SessionId session,
@@ -507,12 +517,12 @@ public final class LockTable {
         inodes.remove(id);
     }
 
-    // ---- for people ----
+    // ---- diagnostics ----
 
     /**
      * A lock or delegation that another session must give up first.
      *
-     * @param process as in {@link RangeLock#process}; 0: unknown
+     * @param process as in {@link RangeLock#process}, or 0 if unknown
      */
     public record Blocker(InodeId inode, SessionId holder, long process) {}
 
@@ -530,7 +540,7 @@ public final class LockTable {
         return blockers;
     }
 
-    /** The sessions that have locks on this inode, or grant them. */
+    /** The sessions that hold locks on this inode, or the one to which its locks are delegated. */
     public List<SessionId> holders(InodeId id) {
         SessionId holder = delegatedTo(id);
         return holder != null
@@ -564,7 +574,7 @@ public final class LockTable {
         return locks == null ? new ArrayList<>() : locks.held();
     }
 
-    /** Laws that hold between any two inputs. Walks everything. */
+    /** Checks the invariants that hold between any two inputs. Walks the whole table. */
     void invariants() {
         waits.invariants();
         Invariant.check(!sessions.isEmpty() || memory.total() == 0, "memory of ended sessions");

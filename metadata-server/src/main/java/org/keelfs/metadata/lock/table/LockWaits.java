@@ -19,12 +19,13 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 
 /**
- * Held and awaited locks of all inodes on the server, with the graph of their waits. Owned by the
- * lock table.
+ * The held and awaited file locks of all inodes on the server, with the wait-for graph that is used
+ * to detect deadlocks. Owned by the lock table.
  *
  * <p>Only fcntl(2) locks fail with EDEADLK; flock(2) has no such error. A process with several
  * threads counts as waiting when one thread waits, as in Linux. OFD locks look like fcntl locks of
- * another owner here, so a cycle of them ends with EDEADLK too. In Linux they wait for ever.
+ * another owner here, so a cycle of them fails with EDEADLK too, whereas in Linux they would wait
+ * forever.
  */
 final class LockWaits {
     /**
@@ -144,8 +145,8 @@ final class LockWaits {
     }
 
     /**
-     * Gives released locks to the waiting requests. If that takes too long, their sessions ask
-     * again, each at its own cost.
+     * Grants released locks to the waiting requests. If that takes too many steps, the remaining
+     * waits are dropped and their sessions repeat the requests, each at its own cost.
      */
     void settle(InodeId inode, LockEffects out) {
         InodeLocks locks = locks(inode);

@@ -8,9 +8,10 @@ import org.keelfs.schema.proto.Rows.LogEntry;
 import org.keelfs.schema.proto.Rows.RowChange;
 
 /**
- * Turns the committed entries of the replicated log into writes to the tables, on every server.
- * Entries that the tables have already are skipped, so a restarted server may begin at any earlier
- * layer. Confined to its driver.
+ * Turns the committed entries of the replicated log into writes to the tables, on every server. A
+ * layer (a batch of changed rows) may be split over several entries, whose parts are collected and
+ * written atomically. Entries that the tables already contain are skipped, so a restarted server
+ * may begin at any earlier layer. Confined to its driver.
  */
 public final class Applier {
     /** The committed tables of a server. */
@@ -18,7 +19,7 @@ public final class Applier {
         /** Position of the last record that the tables have. */
         long position();
 
-        /** Writes the rows and the position, all or nothing. */
+        /** Writes the rows and the position atomically. */
         void write(List<RowChange> rows, long position);
     }
 
@@ -33,8 +34,8 @@ public final class Applier {
     /**
      * Applies the next committed entry.
      *
-     * @param term of Raft, in which the entry was appended
-     * @return false if the entry does not count: its rows were computed in another term
+     * @param term the Raft term in which the entry was appended
+     * @return false if the entry is ignored because its rows were computed in another term
      * @throws org.keelfs.base.InvariantViolation if the tables lack records before the entry
      */
     public boolean apply(long term, LogEntry entry) {
@@ -42,7 +43,7 @@ public final class Applier {
             return false;
         }
         if (entry.getPart() == 0) {
-            // The leader of the gathered parts has ended before its last part.
+            // Any parts collected so far are from a leader that stopped before its last part.
             gathered.clear();
             nextPart = 0;
         }
@@ -73,7 +74,10 @@ public final class Applier {
         return true;
     }
 
-    /** Whether parts wait for their last one. A snapshot would lack them. */
+    /**
+     * Whether some parts of a layer are still waiting for the last one. A snapshot taken now would
+     * lack them.
+     */
     public boolean isWithinLayer() {
         return nextPart > 0;
     }

@@ -3,16 +3,19 @@ package org.keelfs.metadata.log.replicated;
 import java.util.ArrayDeque;
 
 /**
- * The calls that wait, in order, until a commit proves that their server leads (R10). So a slow
- * disk delays calls, and fails none. Confined to its driver's lock.
+ * Holds incoming calls, in order, until a commit proves that this server is still the leader (R10).
+ * A slow disk therefore delays calls instead of failing them. Confined to its driver's lock.
  *
  * @param <C> the driver's call
  */
 public final class CallQueue<C> {
-    /** Several calls for each of the most sessions. The transport limits their bytes. */
+    /**
+     * Enough for several calls from each session at the maximum number of sessions. The transport
+     * limits their total size.
+     */
     public static final int CALLS_MAX = 16_384;
 
-    /** A call with the time for {@link Proposer#mayServe}. */
+    /** A call with its arrival time, for {@link Proposer#mayServe}. */
     public record QueuedCall<C>(C call, long arrivedNs) {}
 
     private final ArrayDeque<QueuedCall<C>> calls = new ArrayDeque<>();
@@ -37,7 +40,8 @@ public final class CallQueue<C> {
     }
 
     /**
-     * How long the first call has waited, or 0. A session's silence during that time is not proven.
+     * How long the first call has waited, or 0. A session cannot be considered unresponsive for
+     * that time, because its call may be in this queue.
      */
     public long delayNs(long nowNs) {
         return calls.isEmpty() ? 0 : Math.max(0, nowNs - calls.element().arrivedNs);

@@ -17,10 +17,11 @@ import org.keelfs.schema.proto.Rows.LogEntry;
 import org.keelfs.schema.proto.Rows.RowChange;
 
 /**
- * The leader's side of the replicated log, for one term. Commands change rows in memory, above the
- * committed tables. The changes gather in a layer, and each layer becomes an entry. One entry is on
- * its way at a time. After a failed entry the driver throws the proposer away. Confined to its
- * driver's lock, except for the positions and {@link #mayServe}.
+ * The leader's side of the replicated log, for one term. So that a command need not wait for the
+ * commit of the previous one, commands change rows in memory, in an overlay above the committed
+ * tables. The changes are batched into layers, and each layer becomes a log entry, or several if it
+ * is large. One entry is in flight at a time. After a failed entry the driver discards the
+ * proposer. Confined to its driver's lock, except for the positions and {@link #mayServe}.
  */
 public final class Proposer {
     /** A committed entry covers the calls that arrive up to this long after it was sent. */
@@ -32,13 +33,13 @@ public final class Proposer {
     /** A record that no caller waits for is sent after this time. */
     private static final long GATHER_NS = 50_000_000L;
 
-    /** Rows of one entry, bytes. The last row may exceed the limit. */
+    /** Maximum size of the rows of one entry, in bytes. The last row may exceed the limit. */
     private static final int ENTRY_BYTES = 1 << 20;
 
-    /** Heap for a row in its layer and in the view, beside its key and value. */
+    /** Heap bytes for a row in its layer and in the view, in addition to its key and value. */
     private static final int ROW_BYTES = 160;
 
-    /** The changes of consecutive records. Servers write a layer all or nothing. */
+    /** The changes of consecutive records. Servers write a layer atomically. */
     private static final class Layer {
         final Overlay rows;
         final long previous;
@@ -46,7 +47,9 @@ public final class Proposer {
         long position;
         long bytes;
 
-        /** The entries that are not committed yet. Null while the layer gathers. */
+        /**
+         * The entries that are not committed yet. Null while the layer is still collecting changes.
+         */
         @Nullable ArrayDeque<LogEntry> parts;
 
         Layer(KeySpace base, long previous, long sinceNs) {
@@ -67,10 +70,10 @@ public final class Proposer {
     private volatile long leadsUntilNs;
 
     /**
-     * @param term of Raft
-     * @param committed the tables with all entries of earlier terms. They must have an entry before
-     *     {@link #onCommitted}
-     * @param position of these tables
+     * @param term the Raft term
+     * @param committed the tables with all entries of earlier terms. Each entry must be applied to
+     *     them before {@link #onCommitted} is called for it
+     * @param position the log position of these tables
      */
     public Proposer(long term, KeySpace committed, long position, long nowNs) {
         this.term = term;
@@ -105,7 +108,7 @@ public final class Proposer {
         return result;
     }
 
-    /** Reads the tables with all applied records. Changes throw. */
+    /** Reads the tables with all applied records. An attempt to change them throws. */
     public <T extends @Nullable Object> T read(Function<Tables, T> reader) {
         return reader.apply(new StoredTables(new ReadOnly(view)));
     }
@@ -142,34 +145,39 @@ public final class Proposer {
         return committedPosition;
     }
 
-    /** Heap of the rows that are not committed, bytes. */
+    /** Heap bytes used by the rows that are not committed. */
     public long pendingBytes() {
         return layers.stream().mapToLong(layer -> layer.bytes).sum();
     }
 
-    /** A caller waits for the commit of this position. */
+    /**
+     * Notes that a caller waits for the commit of this position, so that it is sent without delay.
+     */
     public void want(long position) {
         wantedPosition = Math.max(wantedPosition, Math.min(position, appliedPosition));
     }
 
     /**
-     * Whether a commit proves that this server led at the arrival of a call, or at most {@link
-     * #LEADS_NS} before (R10). Raft's own state proves nothing: a leader that was stopped still
-     * takes itself for one.
+     * Whether a commit proves that this server was the leader when a call arrived, or at most
+     * {@link #LEADS_NS} before (R10). Raft's own state proves nothing, because a leader that was
+     * paused still believes that it leads.
      */
     public boolean mayServe(long arrivedNs) {
         return arrivedNs - leadsUntilNs < 0;
     }
 
     /**
-     * For how long no commit has proven that this server leads, or 0. Mounts may renew elsewhere by
-     * now.
+     * How long no commit has proven that this server leads, or 0. Mounts may be renewing their
+     * sessions elsewhere by now.
      */
     public long unprovenNs(long nowNs) {
         return Math.max(0, nowNs - leadsUntilNs);
     }
 
-    /** Time until {@link #next} has an entry, if none is on its way; 0: now. */
+    /**
+     * Time until {@link #next} has an entry, provided that none is in flight. Returns 0 if one is
+     * due now.
+     */
     public long delayNs(long nowNs) {
         Layer first = layers.peekFirst();
         long dueNs = sentNs + IDLE_NS - nowNs;
@@ -229,7 +237,10 @@ public final class Proposer {
         return parts;
     }
 
-    /** The entry on its way is committed in this term, and the committed tables have it. */
+    /**
+     * Signals that the entry in flight was committed in this term, and applied to the committed
+     * tables.
+     */
     public void onCommitted() {
         LogEntry entry = Objects.requireNonNull(inFlight, "no entry is on its way");
         inFlight = null;

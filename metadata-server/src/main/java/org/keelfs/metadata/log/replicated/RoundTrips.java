@@ -3,8 +3,8 @@ package org.keelfs.metadata.log.replicated;
 import java.util.ArrayDeque;
 
 /**
- * The last round trips of short messages to one follower, without its own time. They show a link
- * that loses many packets. Thread-safe.
+ * Detects a link that loses many packets, from the recent round-trip times of short messages to one
+ * follower. The times exclude the follower's own processing time. Thread-safe.
  */
 public final class RoundTrips {
     private static final int KEPT = 8;
@@ -12,7 +12,7 @@ public final class RoundTrips {
     /** With 2 % of the packets lost, one window in 6,000 has so many late round trips. */
     private static final int LATE_MAX = 4;
 
-    /** Linux repeats a lost packet after 200 ms at the earliest (TCP_RTO_MIN). */
+    /** Linux retransmits a lost packet after 200 ms at the earliest (TCP_RTO_MIN). */
     private static final long LATE_NS = 180_000_000;
 
     /** Older round trips may be of another term. */
@@ -29,7 +29,10 @@ public final class RoundTrips {
         }
     }
 
-    /** Whether half of them were much longer than the shortest one. A long distance is no loss. */
+    /**
+     * Whether half of the round trips took much longer than the shortest one. The comparison is
+     * relative, so that a long distance is not mistaken for packet loss.
+     */
     public synchronized boolean isLossy(long nowNs) {
         recent.removeIf(each -> nowNs - each.atNs > VALID_NS);
         long shortestNs = recent.stream().mapToLong(RoundTrip::tookNs).min().orElse(0);

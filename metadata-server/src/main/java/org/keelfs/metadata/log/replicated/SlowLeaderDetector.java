@@ -1,37 +1,50 @@
 package org.keelfs.metadata.log.replicated;
 
 /**
- * Decides when a leader holds up its group, and falls silent so that the others elect. A hand-over
- * would need the disk, and Raft tolerates lost messages. A leader stays if its followers are slow
- * too. Confined to its driver's lock.
+ * Decides when a leader that slows down its group should step down. It steps down by going silent,
+ * that is, by sending no Raft requests and accepting no calls, so that the others elect a new
+ * leader. A regular leadership transfer would need the disk, whereas Raft tolerates lost messages.
+ * A leader stays if its followers are slow too. Confined to its driver's lock.
  */
 public class SlowLeaderDetector {
     /** A commit is slow if it waits this long for the leader alone. */
     public static final long SLOW_NS = 500_000_000L;
 
-    /** Slow commits in a row. One may meet a busy moment. */
+    /**
+     * Number of consecutive slow commits after which the leader steps down. A single one may just
+     * hit a busy moment.
+     */
     private static final int SLOW_COMMITS_MAX = 3;
 
     /** The longest wait of one commit for the leader alone. */
     private static final long STALL_NS = 2_000_000_000L;
 
-    /** The same before an entry is sent: a long command delays it too, not only a hung read. */
+    /**
+     * The longest wait for the leader alone before an entry is sent. It is more generous, because a
+     * long command causes such a delay too, not only a hung read.
+     */
     private static final long IDLE_STALL_NS = 3_000_000_000L;
 
-    /** A longer time between two ticks is a pause of the whole process, and does not count. */
+    /**
+     * A longer gap between two ticks is a pause of the whole process, and the excess is ignored.
+     */
     private static final long TICK_NS_MAX = 250_000_000L;
 
-    /** Time after which a silent server may be a candidate again. */
+    /** Time after which a server that stepped down may be a candidate again. */
     private static final long SILENCE_NS = 60_000_000_000L;
 
-    /** The others need this server if they have no leader for this long. */
+    /** A server that stepped down rejoins if the others have had no leader for this long. */
     private static final long LEADERLESS_NS = 5_000_000_000L;
 
-    /** The same after a successor has failed too. The other servers may all be silent. */
+    /**
+     * Replaces {@link #LEADERLESS_NS} after a successor has failed too, because all other servers
+     * may have stepped down.
+     */
     private static final long LEADERLESS_AGAIN_NS = 1_000_000_000L;
 
     /**
-     * A server that was needed is not silent again for this long: slow calls are better than none.
+     * A server that had to rejoin does not step down again for this long, because slow calls are
+     * better than none.
      */
     private static final long NEEDED_NS = 30_000_000_000L;
 
@@ -41,7 +54,10 @@ public class SlowLeaderDetector {
     private int slowCommits;
     private boolean silent;
 
-    /** When the silence ends; without one, when the next may begin. */
+    /**
+     * While silent, when the silence ends. Otherwise, the earliest time at which the next may
+     * begin.
+     */
     private long untilNs;
 
     private long leaderlessNs;
@@ -54,7 +70,7 @@ public class SlowLeaderDetector {
         untilNs = nowNs;
     }
 
-    /** Whether the server must send no request of Raft, and take no call. */
+    /** Whether the server has stepped down, and so must send no Raft request and accept no call. */
     public final boolean isSilent() {
         return silent;
     }
@@ -73,11 +89,11 @@ public class SlowLeaderDetector {
     }
 
     /**
-     * Call it about ten times a second.
+     * Updates the detector. Call it about ten times a second.
      *
-     * @param followersWait this server leads, and followers with quick disks that alone are a
-     *     majority have all that it has sent
-     * @param anotherLeads another server has just sent entries or a heartbeat
+     * @param followersWait whether this server leads, and followers with fast disks that form a
+     *     majority by themselves have everything that it has sent
+     * @param anotherLeads whether another server has just sent entries or a heartbeat
      */
     public final void onTick(boolean followersWait, boolean anotherLeads, long nowNs) {
         long passedNs = Math.min(nowNs - tickedNs, TICK_NS_MAX);
@@ -93,7 +109,10 @@ public class SlowLeaderDetector {
         }
     }
 
-    /** This leader is at fault, for example because its own link loses many packets. */
+    /**
+     * Steps down because this leader is at fault, for example because its own link loses many
+     * packets.
+     */
     public final void giveWay(long nowNs) {
         if (!silent && nowNs - untilNs >= 0) {
             silent = true;
@@ -109,7 +128,7 @@ public class SlowLeaderDetector {
         return waitedNs >= (slowCommits + 1 >= SLOW_COMMITS_MAX ? SLOW_NS : STALL_NS);
     }
 
-    /** Whether a silent server takes part again. */
+    /** Whether a server that stepped down takes part again. */
     protected boolean endsSilence(long nowNs) {
         return leaderlessNs >= (succeeded ? LEADERLESS_AGAIN_NS : LEADERLESS_NS)
                 || nowNs - untilNs >= 0;
