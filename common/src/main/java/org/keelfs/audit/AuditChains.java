@@ -82,7 +82,7 @@ public record AuditChains(AuditTables rows) {
     private static final String USAGE = "usage:";
 
     /** Appends one record to each chain that gets events, and the alerts that it causes. */
-    public void append(AuditStamp stamp, long session, List<AuditEvent> events) {
+    public void append(AuditContext stamp, long session, List<AuditEvent> events) {
         AuditHead.Builder head = head().toBuilder();
         var usage =
                 new HolderUsage(
@@ -91,14 +91,14 @@ public record AuditChains(AuditTables rows) {
         long share = head.getLimitBytes() / DAILY_SHARE;
         // Reported events and failed calls cost their author nothing, so they may use only half of
         // the share.
-        long room = events.stream().allMatch(AuditChains::isCheap) ? share / 2 : share;
+        long headroom = events.stream().allMatch(AuditChains::isCheap) ? share / 2 : share;
         long before = usage.bytes();
         Map<Boolean, List<AuditEvent>> inMain =
                 events.stream()
                         .collect(
                                 Collectors.partitioningBy(
                                         event ->
-                                                before < room
+                                                before < headroom
                                                         || (event.hasUid()
                                                                 && usage.bytesOf(event.getUid())
                                                                         < share / UID_SHARE
@@ -143,7 +143,7 @@ public record AuditChains(AuditTables rows) {
      * Returns whether the log began less than a day ago. A new certificate holder gets no grace
      * period of its own, because someone who stole an invitation would get it too.
      */
-    private boolean isFirstDay(AuditStamp stamp) {
+    private boolean isFirstDay(AuditContext stamp) {
         AuditRecord first = record(1);
         // A clock that was far ahead must not prolong the day.
         return first != null && Math.abs(stamp.timeMs() - first.getTimeMs()) < FIRST_DAY_MS;
@@ -253,7 +253,7 @@ public record AuditChains(AuditTables rows) {
     private void raise(AuditHead.Builder head, AuditAlert alert, AuditEvent.Builder event) {
         var record =
                 AuditRecord.newBuilder()
-                        .setWho(AuditStamp.SERVER)
+                        .setWho(AuditContext.SERVER)
                         .setTimeMs(alert.getTimeMs())
                         .addEvents(event.setDetail(alert.getText()));
         long _ = put(head, MAIN, record);

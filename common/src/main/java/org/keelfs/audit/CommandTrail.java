@@ -10,7 +10,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.namespace.CloneCommand;
 import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.IssuedCommand;
@@ -64,14 +64,15 @@ public final class CommandTrail {
      * Sets the user of an event. Whatever the mount claims, the recorded uid is one that the
      * session is allowed to act as.
      */
-    public static void setUser(AuditEvent.Builder event, SessionRights rights, int claimed) {
-        if (rights.isPerson() && !rights.uids().ranges().isEmpty()) {
-            event.setUid(rights.uids().ranges().getFirst().first());
-        } else if (rights.hasUid(claimed)) {
+    public static void setUser(
+            AuditEvent.Builder event, SessionPrivileges privileges, int claimed) {
+        if (privileges.isLoggedInUser() && !privileges.uids().ranges().isEmpty()) {
+            event.setUid(privileges.uids().ranges().getFirst().first());
+        } else if (privileges.hasUid(claimed)) {
             event.setUid(claimed);
         } else {
             String note = "squashed uid " + Integer.toUnsignedString(claimed);
-            event.setUid(SessionRights.NOBODY)
+            event.setUid(SessionPrivileges.NOBODY)
                     .setDetail(
                             AuditTexts.shortened(
                                     event.getDetail().isEmpty()
@@ -133,12 +134,12 @@ public final class CommandTrail {
                             ? result.getUnlinked()
                             : result.getInode().getInode());
         }
-        setUser(event, session.rights(), issued.caller().uid());
+        setUser(event, session.privileges(), issued.caller().uid());
         events.add(event.setErrno(result.getErrno()).build());
     }
 
     /** Appends the record, if there are events. */
-    public void append(AuditStamp stamp) {
+    public void append(AuditContext stamp) {
         if (stamp.diskFull()) {
             countFailures();
         }

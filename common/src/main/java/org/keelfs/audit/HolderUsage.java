@@ -89,7 +89,7 @@ final class HolderUsage {
      *     alert then, because they are not part of ordinary work
      */
     List<AuditAlert> add(
-            AuditStamp stamp,
+            AuditContext stamp,
             List<AuditEvent> events,
             long recordBytes,
             BooleanSupplier isFirstDay) {

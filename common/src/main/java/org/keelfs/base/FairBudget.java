@@ -24,17 +24,17 @@ public final class FairBudget {
     }
 
     /** Whether the peer could take this amount now. */
-    public synchronized boolean hasRoom(Object peer, long amount) {
+    public synchronized boolean hasCapacity(Object peer, long amount) {
         return held.getOrDefault(peer, 0L) + amount <= budget - total - amount;
     }
 
     /** Adds an amount for a peer. Returns false when the peer may not have it. */
     public synchronized boolean take(Object peer, long amount) {
-        boolean room = hasRoom(peer, amount);
-        if (room) {
+        boolean headroom = hasCapacity(peer, amount);
+        if (headroom) {
             takeAnyway(peer, amount);
         }
-        return room;
+        return headroom;
     }
 
     /**

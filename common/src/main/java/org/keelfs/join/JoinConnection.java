@@ -18,8 +18,8 @@ import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManager;
 import javax.net.ssl.X509TrustManager;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.security.tls.CurrentCertificate;
 import org.keelfs.security.tls.PeerIdentity;
-import org.keelfs.security.tls.PresentCertificate;
 import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.FieldLimits;
@@ -73,7 +73,7 @@ public final class JoinConnection implements AutoCloseable {
      */
     public static JoinConnection accept(Socket plain, TlsIdentity identity) throws IOException {
         try {
-            SSLContext tls = new PresentCertificate(() -> identity).context();
+            SSLContext tls = new CurrentCertificate(() -> identity).context();
             return new JoinConnection(layered(tls, plain, false));
         } catch (GeneralSecurityException e) {
             throw new IOException("cannot use this certificate: " + e.getMessage(), e);

@@ -63,7 +63,7 @@ public record Attributes(
         return type.modeBits() | mode;
     }
 
-    public Attributes withRights(int newMode, int newUid, int newGid) {
+    public Attributes withPrivileges(int newMode, int newUid, int newGid) {
         return withOwnership(newMode, newUid, newGid, linkCount, flags);
     }
 

@@ -11,7 +11,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.model.Caller;
 import org.keelfs.model.Name;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 
 /**
  * A POSIX access control list (acl(5)). Immutable. The entries are in the order of Linux: owner,
@@ -40,7 +40,7 @@ public final class Acl {
      *
      * @param id null for the "others" entry
      */
-    public record AclRight(String kind, @Nullable Integer id, int permissions) {}
+    public record AclGrant(String kind, @Nullable Integer id, int permissions) {}
 
     private record AclEntry(int tag, int permissions, int id) {
         AclEntry with(int newPermissions) {
@@ -211,21 +211,21 @@ public final class Acl {
      * Returns the effective permissions of each entry, with the mask applied, for a file with these
      * owners.
      */
-    public List<AclRight> rights(int uid, int gid) {
+    public List<AclGrant> permissions(int uid, int gid) {
         int mask = modeBits() >> 3 & 7;
-        var rights = new ArrayList<AclRight>();
+        var privileges = new ArrayList<AclGrant>();
         for (AclEntry e : entries) {
             int permissions = e.isMasked() ? e.permissions & mask : e.permissions;
             switch (e.tag) {
-                case USER_OBJ -> rights.add(new AclRight("owner", uid, permissions));
-                case USER -> rights.add(new AclRight("user", e.id, permissions));
-                case GROUP_OBJ -> rights.add(new AclRight("owning group", gid, permissions));
-                case GROUP -> rights.add(new AclRight("group", e.id, permissions));
-                case OTHER -> rights.add(new AclRight("others", null, permissions));
+                case USER_OBJ -> privileges.add(new AclGrant("owner", uid, permissions));
+                case USER -> privileges.add(new AclGrant("user", e.id, permissions));
+                case GROUP_OBJ -> privileges.add(new AclGrant("owning group", gid, permissions));
+                case GROUP -> privileges.add(new AclGrant("group", e.id, permissions));
+                case OTHER -> privileges.add(new AclGrant("others", null, permissions));
                 default -> {}
             }
         }
-        return rights;
+        return privileges;
     }
 
     /**
@@ -362,18 +362,18 @@ public final class Acl {
      * Returns whether one of the ids of a session that does not own the file has all of the
      * requested permission bits.
      */
-    public boolean allows(SessionRights rights, int owningGroup, int mask) {
+    public boolean allows(SessionPrivileges privileges, int owningGroup, int mask) {
         boolean matched = false;
         for (AclEntry e : entries) {
             boolean allowed = (e.permissions & mask) == mask;
             boolean matches =
                     switch (e.tag) {
-                        case USER -> rights.hasUid(e.id);
-                        case GROUP_OBJ -> rights.hasGid(owningGroup);
-                        case GROUP -> rights.hasGid(e.id);
+                        case USER -> privileges.hasUid(e.id);
+                        case GROUP_OBJ -> privileges.hasGid(owningGroup);
+                        case GROUP -> privileges.hasGid(e.id);
                         default -> false;
                     };
-            if (matches && (allowed || (e.tag == USER && rights.isPerson()))) {
+            if (matches && (allowed || (e.tag == USER && privileges.isLoggedInUser()))) {
                 return allowed && maskAllows(mask);
             }
             matched |= matches;

@@ -101,7 +101,7 @@ public final class InodeEdit {
 
     /** Sets the permission bits. */
     InodeEdit mode(int bits) {
-        attributes = attributes.withRights(bits, attributes.uid(), attributes.gid());
+        attributes = attributes.withPrivileges(bits, attributes.uid(), attributes.gid());
         return this;
     }
 

@@ -236,7 +236,8 @@ public record SetAttributesCommand(
             mode &= Permissions.mayUseGroup(caller, old) ? ~0 : ~Modes.SETGID;
         }
         edit.attributes =
-                old.withRights(mode, uid != null ? uid : old.uid(), gid != null ? gid : old.gid());
+                old.withPrivileges(
+                        mode, uid != null ? uid : old.uid(), gid != null ? gid : old.gid());
     }
 
     private void chmod(

@@ -49,9 +49,9 @@ public abstract class AskingRound<O> implements Round<O> {
     /**
      * Returns the outcome when the deadline expires.
      *
-     * @param silent the nodes that did not reply
+     * @param unresponsive the nodes that did not reply
      */
-    protected abstract O timedOut(List<NodeId> silent);
+    protected abstract O timedOut(List<NodeId> unresponsive);
 
     /**
      * Returns the outcome if the epoch is known to be over, in which case no reply can help.
@@ -62,7 +62,7 @@ public abstract class AskingRound<O> implements Round<O> {
     }
 
     /** Called for nodes that did not reply within one attempt, after their requests were resent. */
-    protected void onSilent(List<NodeId> nodes, long nowNs, RoundEffects<O> out) {}
+    protected void onUnresponsive(List<NodeId> nodes, long nowNs, RoundEffects<O> out) {}
 
     @Override
     public void onFailure(NodeId from, RegisterRequest request, long nowNs, RoundEffects<O> out) {
@@ -78,9 +78,9 @@ public abstract class AskingRound<O> implements Round<O> {
         if (passed != null) {
             finish(passed, out);
         } else if (requests.over(nowNs)) {
-            finish(timedOut(requests.silent()), out);
+            finish(timedOut(requests.unresponsive()), out);
         } else {
-            onSilent(requests.resend(nowNs, out), nowNs, out);
+            onUnresponsive(requests.resend(nowNs, out), nowNs, out);
         }
     }
 

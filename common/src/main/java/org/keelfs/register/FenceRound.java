@@ -61,13 +61,13 @@ public final class FenceRound extends AskingRound<FenceOutcome> {
         super.onFailure(from, request, nowNs, out);
         promised.failed(from);
         if (promised.lost()) {
-            finish(new QuorumLost(requests().silent()), out);
+            finish(new QuorumLost(requests().unresponsive()), out);
         }
     }
 
     @Override
-    protected FenceOutcome timedOut(List<NodeId> silent) {
-        return new QuorumLost(silent);
+    protected FenceOutcome timedOut(List<NodeId> unresponsive) {
+        return new QuorumLost(unresponsive);
     }
 
     @Override

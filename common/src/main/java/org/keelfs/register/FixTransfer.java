@@ -409,10 +409,11 @@ public final class FixTransfer {
         if (result != null) {
             return;
         }
-        for (NodeId silent : requests.resend(nowNs, out)) {
+        for (NodeId unresponsive : requests.resend(nowNs, out)) {
             if (sources.size() > 1
-                    && fetching.values().stream().anyMatch(need -> silent.equals(need.source))) {
-                dropSource(silent);
+                    && fetching.values().stream()
+                            .anyMatch(need -> unresponsive.equals(need.source))) {
+                dropSource(unresponsive);
             }
         }
         advance(nowNs, out);
@@ -424,7 +425,7 @@ public final class FixTransfer {
     }
 
     /** Returns the nodes whose replies are outstanding. */
-    public List<NodeId> silent() {
-        return result == null ? requests.silent() : List.of();
+    public List<NodeId> unresponsive() {
+        return result == null ? requests.unresponsive() : List.of();
     }
 }

@@ -6,7 +6,7 @@ import org.keelfs.model.NodeId;
 /**
  * The deadline passed without a majority. The outcome of a write is unknown.
  *
- * @param silent the nodes that were still waited for, ascending
+ * @param unresponsive the nodes that were still waited for, ascending
  */
-public record QuorumLost(List<NodeId> silent)
+public record QuorumLost(List<NodeId> unresponsive)
         implements WriteOutcome, ReadOutcome, SealOutcome, FenceOutcome {}

@@ -254,12 +254,12 @@ public final class ReadRound extends AskingRound<ReadOutcome> {
     }
 
     @Override
-    protected ReadOutcome timedOut(List<NodeId> silent) {
-        return new QuorumLost(silent);
+    protected ReadOutcome timedOut(List<NodeId> unresponsive) {
+        return new QuorumLost(unresponsive);
     }
 
     @Override
-    protected void onSilent(List<NodeId> nodes, long nowNs, RoundEffects<ReadOutcome> out) {
+    protected void onUnresponsive(List<NodeId> nodes, long nowNs, RoundEffects<ReadOutcome> out) {
         if (!nodes.isEmpty()) {
             askMore(nowNs, out);
         }

@@ -59,15 +59,15 @@ public final class RequestTable {
 
     /** Resends the requests that are due. Returns the nodes that did not reply in time. */
     public List<NodeId> resend(long nowNs, RoundEffects<?> out) {
-        var silent = new ArrayList<NodeId>();
+        var unresponsive = new ArrayList<NodeId>();
         for (Waiting w : waiting) {
             if (w.againNs <= nowNs) {
                 w.againNs = nowNs + times.attemptNs();
                 out.send(w.node, w.request);
-                silent.add(w.node);
+                unresponsive.add(w.node);
             }
         }
-        return silent;
+        return unresponsive;
     }
 
     /** Forgets all outstanding requests. */
@@ -94,7 +94,7 @@ public final class RequestTable {
     }
 
     /** Returns the nodes whose replies are outstanding, in ascending order. */
-    public List<NodeId> silent() {
+    public List<NodeId> unresponsive() {
         var nodes = new TreeSet<NodeId>();
         waiting.forEach(w -> nodes.add(w.node));
         return List.copyOf(nodes);

@@ -56,14 +56,14 @@ public class SealRound extends AskingRound<SealOutcome> {
         /** A tombstone, or a damaged or non-voting copy: no vote. */
         boolean empty;
 
-        boolean silent;
+        boolean unresponsive;
         boolean installed;
         boolean triedWithoutFixes;
         @Nullable StampMap stamps;
         @Nullable FixTransfer transfer;
 
         boolean isAwaited() {
-            return promise == null && !empty && !silent;
+            return promise == null && !empty && !unresponsive;
         }
     }
 
@@ -109,7 +109,7 @@ public class SealRound extends AskingRound<SealOutcome> {
         if (isFinished() || peer == null) {
             return;
         }
-        peer.silent = false;
+        peer.unresponsive = false;
         for (Peer other : peers.values()) {
             if (other.transfer != null
                     && other.transfer.onReply(from, request, reply, nowNs, out)) {
@@ -306,7 +306,7 @@ public class SealRound extends AskingRound<SealOutcome> {
         for (NodeId node : voters.nodes()) {
             if (peer(node).promise != null) {
                 promised.add(node);
-                if (!peer(node).silent) {
+                if (!peer(node).unresponsive) {
                     speaking.add(node);
                 }
             }
@@ -469,8 +469,8 @@ public class SealRound extends AskingRound<SealOutcome> {
     }
 
     @Override
-    protected void onSilent(List<NodeId> nodes, long nowNs, RoundEffects<SealOutcome> out) {
-        nodes.forEach(node -> peer(node).silent = true);
+    protected void onUnresponsive(List<NodeId> nodes, long nowNs, RoundEffects<SealOutcome> out) {
+        nodes.forEach(node -> peer(node).unresponsive = true);
         for (Peer peer : peers.values()) {
             if (peer.transfer != null && peer.transfer.nextDeadlineNs() <= nowNs) {
                 peer.transfer.onTick(nowNs, out);
@@ -481,14 +481,14 @@ public class SealRound extends AskingRound<SealOutcome> {
     }
 
     @Override
-    protected SealOutcome timedOut(List<NodeId> silent) {
-        var nodes = new TreeSet<NodeId>(silent);
+    protected SealOutcome timedOut(List<NodeId> unresponsive) {
+        var nodes = new TreeSet<NodeId>(unresponsive);
         if (digest == null) {
             voters.nodes().stream().filter(node -> peer(node).empty).forEach(nodes::add);
         }
         for (Peer peer : peers.values()) {
             if (peer.transfer != null) {
-                nodes.addAll(peer.transfer.silent());
+                nodes.addAll(peer.transfer.unresponsive());
             }
         }
         return new QuorumLost(List.copyOf(nodes));

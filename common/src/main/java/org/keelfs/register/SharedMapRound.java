@@ -57,8 +57,8 @@ public final class SharedMapRound extends AskingRound<ReadOutcome> {
     }
 
     @Override
-    protected ReadOutcome timedOut(List<NodeId> silent) {
-        return new QuorumLost(silent);
+    protected ReadOutcome timedOut(List<NodeId> unresponsive) {
+        return new QuorumLost(unresponsive);
     }
 
     @Override

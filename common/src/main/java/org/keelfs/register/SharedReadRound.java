@@ -298,12 +298,12 @@ public final class SharedReadRound extends AskingRound<ReadOutcome> {
     }
 
     @Override
-    protected ReadOutcome timedOut(List<NodeId> silent) {
-        return new QuorumLost(silent);
+    protected ReadOutcome timedOut(List<NodeId> unresponsive) {
+        return new QuorumLost(unresponsive);
     }
 
     @Override
-    protected void onSilent(List<NodeId> nodes, long nowNs, RoundEffects<ReadOutcome> out) {
+    protected void onUnresponsive(List<NodeId> nodes, long nowNs, RoundEffects<ReadOutcome> out) {
         if (reading == null) {
             noBytes.clear(); // replicas that failed may be back
         } else if (nodes.contains(reading)) {

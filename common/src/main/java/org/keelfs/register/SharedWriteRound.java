@@ -167,8 +167,8 @@ public final class SharedWriteRound extends AskingRound<WriteOutcome> {
     }
 
     @Override
-    protected WriteOutcome timedOut(List<NodeId> silent) {
-        return new QuorumLost(silent);
+    protected WriteOutcome timedOut(List<NodeId> unresponsive) {
+        return new QuorumLost(unresponsive);
     }
 
     @Override

@@ -188,7 +188,7 @@ public class WriteRound extends AskingRound<WriteOutcome> {
     }
 
     @Override
-    protected void onSilent(List<NodeId> nodes, long nowNs, RoundEffects<WriteOutcome> out) {
+    protected void onUnresponsive(List<NodeId> nodes, long nowNs, RoundEffects<WriteOutcome> out) {
         exact.removeAll(nodes);
     }
 
@@ -198,8 +198,8 @@ public class WriteRound extends AskingRound<WriteOutcome> {
     }
 
     @Override
-    protected WriteOutcome timedOut(List<NodeId> silent) {
-        return new QuorumLost(silent);
+    protected WriteOutcome timedOut(List<NodeId> unresponsive) {
+        return new QuorumLost(unresponsive);
     }
 
     @Override

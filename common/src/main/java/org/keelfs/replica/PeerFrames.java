@@ -22,7 +22,7 @@ import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.GarbledFrameException;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.RegisterCodec;
-import org.keelfs.wire.SectorAnswer;
+import org.keelfs.wire.SectorOutcome;
 import org.keelfs.wire.proto.NodeProto.SectorBatchReply;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
 
@@ -124,7 +124,7 @@ public final class PeerFrames {
     private void onEnded(List<Asked> frame, @Nullable RpcReply reply, @Nullable Throwable failure) {
         if (reply != null) {
             answer(frame, reply);
-        } else if (frame.size() > 1 && !isSilence(failure)) {
+        } else if (frame.size() > 1 && !isNoResponse(failure)) {
             // One request can fail a frame, for example by long STAMPS. Each request may be
             // repeated.
             frame.forEach(this::sendAlone);
@@ -134,7 +134,7 @@ public final class PeerFrames {
     }
 
     /** Returns whether the peer has not responded at all. */
-    private static boolean isSilence(@Nullable Throwable failure) {
+    private static boolean isNoResponse(@Nullable Throwable failure) {
         return failure != null
                 && !(Futures.cause(failure) instanceof RpcException e
                         && (e.status() == RpcStatus.REFUSED
@@ -148,7 +148,7 @@ public final class PeerFrames {
             var answers = RegisterCodec.decodeReplies(batch, reply.payload(), frame.size());
             for (int i = 0; i < frame.size(); i++) {
                 var future = frame.get(i).answer;
-                if (answers.get(i) instanceof SectorAnswer.Replied(RegisterReply replied)) {
+                if (answers.get(i) instanceof SectorOutcome.Replied(RegisterReply replied)) {
                     future.complete(new PeerAnswer(replied, reply.payload().retain()));
                 } else {
                     future.completeExceptionally(
@@ -198,7 +198,7 @@ public final class PeerFrames {
                                         (reply, failure) -> {
                                             // Requests queued for an unresponsive peer would only
                                             // time out one frame after another.
-                                            List<Asked> givenUp = endFrame(isSilence(failure));
+                                            List<Asked> givenUp = endFrame(isNoResponse(failure));
                                             onEnded(frame, reply, failure);
                                             if (failure != null) {
                                                 fail(givenUp, failure);

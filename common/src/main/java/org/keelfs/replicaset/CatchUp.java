@@ -285,7 +285,8 @@ public class CatchUp extends AskingRound<CatchUpOutcome> {
     }
 
     @Override
-    protected void onSilent(List<NodeId> nodes, long nowNs, RoundEffects<CatchUpOutcome> out) {
+    protected void onUnresponsive(
+            List<NodeId> nodes, long nowNs, RoundEffects<CatchUpOutcome> out) {
         if (transfer != null) {
             transfer.onTick(nowNs, out);
             collect(transfer, out);
@@ -293,9 +294,9 @@ public class CatchUp extends AskingRound<CatchUpOutcome> {
     }
 
     @Override
-    protected CatchUpOutcome timedOut(List<NodeId> silent) {
+    protected CatchUpOutcome timedOut(List<NodeId> unresponsive) {
         return new CatchUpOutcome.Failed(
-                "down: " + (transfer == null ? silent : transfer.silent()));
+                "down: " + (transfer == null ? unresponsive : transfer.unresponsive()));
     }
 
     @Override

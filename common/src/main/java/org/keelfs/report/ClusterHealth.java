@@ -45,7 +45,7 @@ public record ClusterHealth(StatusReply status) {
      * A follower is considered down after this time. It normally replies to the leader twice a
      * second, even when nothing changes.
      */
-    private static final long MEMBER_SILENT_MS = 3_000;
+    private static final long MEMBER_UNRESPONSIVE_MS = 3_000;
 
     /** A leader whose syncs take this long steps down in favour of another server. */
     private static final long MEMBER_SLOW_MS = 500;
@@ -294,16 +294,17 @@ public record ClusterHealth(StatusReply status) {
     }
 
     /** Returns whether a metadata server does not respond to the leader. */
-    public static boolean isSilent(MemberStatus member) {
+    public static boolean isUnresponsive(MemberStatus member) {
         return !member.getLeader()
                 && member.getSilentMs()
-                        >= MEMBER_SILENT_MS + Math.min(member.getSyncMs(), StallWatch.STALL_MS);
+                        >= MEMBER_UNRESPONSIVE_MS
+                                + Math.min(member.getSyncMs(), StallWatch.STALL_MS);
     }
 
     private void addMembers(List<Concern> all) {
         for (MemberStatus member : status.getMembersList()) {
             String name = member.getMember().getName();
-            if (isSilent(member)) {
+            if (isUnresponsive(member)) {
                 String text =
                         "metadata server %s has been down for %s: start it, or run keelfs metadata remove %s"
                                 .formatted(

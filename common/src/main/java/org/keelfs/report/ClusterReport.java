@@ -130,7 +130,7 @@ public record ClusterReport(
                 Endpoints.of(member.getHost(), member.getPort()),
                 status.getLeader()
                         ? "leader"
-                        : ClusterHealth.isSilent(status) ? "silent" : "follower",
+                        : ClusterHealth.isUnresponsive(status) ? "silent" : "follower",
                 status.getLagEntries(),
                 status.getSilentMs() / 1e3,
                 status.getDiskFull(),

@@ -26,13 +26,13 @@ final class Acceptor {
     static final String AT_LIMIT = " has too many connections to this server";
 
     private final RpcTransport transport;
-    private final RpcAuthority authority;
+    private final RpcAccessPolicy authority;
     private final RpcHandler handler;
     private final Set<Channel> connections = ConcurrentHashMap.newKeySet();
     private final UnauthenticatedPeers<Channel> strangers;
     private volatile boolean closed;
 
-    Acceptor(RpcTransport transport, RpcAuthority authority, RpcHandler handler) {
+    Acceptor(RpcTransport transport, RpcAccessPolicy authority, RpcHandler handler) {
         this.transport = transport;
         this.authority = authority;
         this.handler = handler;

@@ -59,7 +59,7 @@ public final class LeaderFinder implements RpcClient {
      * The other servers are polled once the leader has left a poll unanswered for a random time
      * between this and twice this. No election is faster than that.
      */
-    private static final long SILENCE_NS = 500_000_000;
+    private static final long LIVENESS_TIMEOUT_NS = 500_000_000;
 
     /** Maximum backoff between two polls while the followers still name the unresponsive leader. */
     private static final long BACKOFF_NS_MAX = 1_000_000_000;
@@ -87,7 +87,8 @@ public final class LeaderFinder implements RpcClient {
     /**
      * Randomized per process, so that the processes do not all connect to the followers at once.
      */
-    private final long silenceNs = SILENCE_NS + ThreadLocalRandom.current().nextLong(SILENCE_NS);
+    private final long livenessTimeoutNs =
+            LIVENESS_TIMEOUT_NS + ThreadLocalRandom.current().nextLong(LIVENESS_TIMEOUT_NS);
 
     /** The server that receives new calls, or null while they must wait. */
     private volatile @Nullable ServerAddress route;
@@ -302,7 +303,7 @@ public final class LeaderFinder implements RpcClient {
         ServerAddress leader = choice.leader();
         if (leader != null && leader.isBroken()) {
             onLost(leader);
-        } else if (leader == null || leader.isSilentFor(silenceNs)) {
+        } else if (leader == null || leader.isUnresponsiveFor(livenessTimeoutNs)) {
             long pauseNs = searchPauseNs(leader);
             scheduleTick(pauseNs);
             List.copyOf(addresses.values()).forEach(each -> each.ask(pauseNs / 2, this::onAnswer));

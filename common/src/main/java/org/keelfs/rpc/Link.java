@@ -47,7 +47,7 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
     private static final Logger LOG = LoggerFactory.getLogger(Link.class);
 
     /** Checks without any received byte after which the peer counts as dead. */
-    private static final int SILENT_CHECKS_MAX = 3;
+    private static final int MISSED_CHECKS_MAX = 3;
 
     /** Checks within which an incomplete frame must make progress, a minute by default. */
     private static final int FRAME_CHECKS_MAX = 20;
@@ -71,7 +71,7 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
     private final PeerIdentity identity;
     private final ByteString subject;
     private final String address;
-    private final RpcAuthority authority;
+    private final RpcAccessPolicy authority;
     private final RpcHandler handler;
     private final ThrottledLog log;
     private final PeerBudgets budgets;
@@ -92,7 +92,7 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
     private boolean writesSoon;
     private volatile boolean closed;
     private boolean wroteSinceCheck;
-    private int silentChecks;
+    private int missedChecks;
     private @Nullable ScheduledFuture<?> checks;
     private String closeReason = "connection closed by the peer";
 
@@ -100,7 +100,7 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
             RpcTransport transport,
             Channel channel,
             PeerIdentity identity,
-            RpcAuthority authority,
+            RpcAccessPolicy authority,
             RpcHandler handler) {
         this.channel = channel;
         this.config = transport.config();
@@ -445,7 +445,7 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
                         && incomingBytes > 0)
                 || incoming.size() + ready.size() >= config.incomingCallsMax()
                 || replyBytes.get() > config.replyBytesMax()
-                || (checked && !budgets.replies().hasRoom(subject, REPLIES_RESERVE_BYTES));
+                || (checked && !budgets.replies().hasCapacity(subject, REPLIES_RESERVE_BYTES));
     }
 
     /**
@@ -564,12 +564,12 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
             return;
         }
         if (decoder.takeActivity()) {
-            silentChecks = 0;
+            missedChecks = 0;
             return;
         }
-        silentChecks++;
-        if (silentChecks >= SILENT_CHECKS_MAX) {
-            closeAs("has sent nothing for " + config.pingMs() * SILENT_CHECKS_MAX + " ms");
+        missedChecks++;
+        if (missedChecks >= MISSED_CHECKS_MAX) {
+            closeAs("has sent nothing for " + config.pingMs() * MISSED_CHECKS_MAX + " ms");
         }
     }
 

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class MemberRoll {
     private final List<String> answering = new ArrayList<>();
-    private final List<String> silent = new ArrayList<>();
+    private final List<String> unresponsive = new ArrayList<>();
     private final List<RpcException> refusals = new ArrayList<>();
     private int failed;
 
@@ -22,7 +22,7 @@ final class MemberRoll {
      *     outstanding
      */
     void add(String name, String address, boolean answers, @Nullable RpcException failure) {
-        (answers ? answering : silent).add(name + " (" + address + ")");
+        (answers ? answering : unresponsive).add(name + " (" + address + ")");
         if (!answers && failure != null) {
             failed++;
             if (failure.status() == RpcStatus.REFUSED) {
@@ -47,7 +47,7 @@ final class MemberRoll {
     }
 
     private int size() {
-        return answering.size() + silent.size();
+        return answering.size() + unresponsive.size();
     }
 
     /** Returns a one-line explanation for the user. */
@@ -61,8 +61,8 @@ final class MemberRoll {
         if (!answering.isEmpty()) {
             line.append("; answering: ").append(String.join(", ", answering));
         }
-        if (!silent.isEmpty()) {
-            line.append("; not answering: ").append(String.join(", ", silent));
+        if (!unresponsive.isEmpty()) {
+            line.append("; not answering: ").append(String.join(", ", unresponsive));
         }
         return line.toString();
     }

@@ -60,10 +60,10 @@ final class QuicBacklog extends ChannelInboundHandlerAdapter {
         budget.giveBack(holder, heldBytes);
         holder = peer;
         heldBytes = withoutAcks - explainedBytes;
-        boolean hasRoom =
-                heldBytes <= QuicPort.HANDSHAKE_BYTES_MAX || budget.hasRoom(holder, heldBytes);
+        boolean hasCapacity =
+                heldBytes <= QuicPort.HANDSHAKE_BYTES_MAX || budget.hasCapacity(holder, heldBytes);
         budget.takeAnyway(holder, heldBytes);
-        return heldBytes > BYTES_MAX || !hasRoom;
+        return heldBytes > BYTES_MAX || !hasCapacity;
     }
 
     /** Checks the backlog periodically until the connection closes. */

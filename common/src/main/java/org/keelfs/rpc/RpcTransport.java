@@ -155,7 +155,8 @@ public final class RpcTransport implements AutoCloseable {
      * @param handler takes the calls
      * @throws IOException with a message of one line, when the address cannot be used
      */
-    public RpcServer listen(InetSocketAddress address, RpcAuthority authority, RpcHandler handler)
+    public RpcServer listen(
+            InetSocketAddress address, RpcAccessPolicy authority, RpcHandler handler)
             throws IOException {
         return listen(address, authority, handler, true);
     }
@@ -166,7 +167,7 @@ public final class RpcTransport implements AutoCloseable {
      * @param quic whether a port that accepts clients also listens on UDP
      */
     public RpcServer listen(
-            InetSocketAddress address, RpcAuthority authority, RpcHandler handler, boolean quic)
+            InetSocketAddress address, RpcAccessPolicy authority, RpcHandler handler, boolean quic)
             throws IOException {
         var server = new ServerPort(this, address, new Acceptor(this, authority, handler), quic);
         open.add(server);

@@ -114,7 +114,7 @@ final class ServerAddress {
      * Returns whether a poll has been outstanding for this long, and no long frame has made
      * progress recently.
      */
-    boolean isSilentFor(long ns) {
+    boolean isUnresponsiveFor(long ns) {
         return asking && sinceAskedNs() >= ns && main.progress().idleNs() >= 2 * ns;
     }
 

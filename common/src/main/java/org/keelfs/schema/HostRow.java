@@ -1,6 +1,6 @@
 package org.keelfs.schema;
 
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 
 /**
  * The permissions of a host in all volumes that its certificate names.
@@ -8,4 +8,4 @@ import org.keelfs.model.SessionRights;
  * @param name the name in its certificate
  * @param account the account in its certificate; may be empty
  */
-public record HostRow(String name, String account, SessionRights rights) {}
+public record HostRow(String name, String account, SessionPrivileges privileges) {}

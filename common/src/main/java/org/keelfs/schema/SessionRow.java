@@ -1,7 +1,7 @@
 package org.keelfs.schema;
 
 import org.keelfs.model.SessionId;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 
 /**
  * The stored state of a mount's session.
@@ -18,7 +18,7 @@ import org.keelfs.model.SessionRights;
  * @param pool inode numbers that the session may give to new inodes
  * @param leaseTermMs the lease term that the mount was told for this session. Every later server
  *     waits for this term, whatever its own setting is.
- * @param rights its role, and the ids that it may act as
+ * @param privileges its role, and the ids that it may act as
  */
 public record SessionRow(
         SessionId id,
@@ -30,7 +30,7 @@ public record SessionRow(
         long acknowledgedSequence,
         InodePool pool,
         int leaseTermMs,
-        SessionRights rights,
+        SessionPrivileges privileges,
         LastSuspension suspension) {
     /**
      * The last suspension of a session.
@@ -70,7 +70,7 @@ public record SessionRow(
                 0,
                 pool,
                 0,
-                SessionRights.ROOT,
+                SessionPrivileges.ROOT,
                 LastSuspension.NONE);
     }
 
@@ -103,7 +103,7 @@ public record SessionRow(
                 acknowledgedSequence,
                 pool,
                 leaseTermMs,
-                rights,
+                privileges,
                 new LastSuspension(true, epoch, sinceMs));
     }
 
@@ -118,7 +118,7 @@ public record SessionRow(
                 acknowledged,
                 newPool,
                 leaseTermMs,
-                rights,
+                privileges,
                 suspension);
     }
 }

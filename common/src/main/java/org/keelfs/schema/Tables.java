@@ -97,7 +97,7 @@ public interface Tables extends NamespaceTables {
     AuthorityTables authority();
 
     /** Users, groups, roles and the permissions of hosts. */
-    PeopleTables people();
+    UserTables users();
 
     /** Usage sums and quotas. */
     UsageTables usage();

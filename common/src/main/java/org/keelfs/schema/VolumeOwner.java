@@ -3,7 +3,7 @@ package org.keelfs.schema;
 /**
  * The owner of a private volume, and the state of its keys.
  *
- * @param account the account as in the owner's {@link PersonRow}
+ * @param account the account as in the owner's {@link UserRow}
  * @param revocation unique name of the {@link RevocationRow} that records the highest generation
  *     ever used
  * @param generation the generation of the keys in the members' slots, starting at 0

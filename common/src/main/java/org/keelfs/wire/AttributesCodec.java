@@ -60,8 +60,8 @@ public final class AttributesCodec {
         }
         if (caller.mapped() instanceof MappedIds ids) {
             value.getMappedBuilder()
-                    .addAllUids(RightsCodec.encode(ids.uids()))
-                    .addAllGids(RightsCodec.encode(ids.gids()));
+                    .addAllUids(PrivilegesCodec.encode(ids.uids()))
+                    .addAllGids(PrivilegesCodec.encode(ids.gids()));
         }
         for (int group : caller.groups()) {
             value.addGroups(group);
@@ -77,8 +77,8 @@ public final class AttributesCodec {
         MappedIds mapped =
                 value.hasMapped()
                         ? new MappedIds(
-                                RightsCodec.decode(value.getMapped().getUidsList()),
-                                RightsCodec.decode(value.getMapped().getGidsList()))
+                                PrivilegesCodec.decode(value.getMapped().getUidsList()),
+                                PrivilegesCodec.decode(value.getMapped().getGidsList()))
                         : null;
         return value.getUid() == 0
                 ? new Caller(0, value.getGid(), groups)

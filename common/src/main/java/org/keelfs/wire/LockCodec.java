@@ -2,10 +2,10 @@ package org.keelfs.wire;
 
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.lock.LockAnswer;
 import org.keelfs.lock.LockKind;
 import org.keelfs.lock.LockOp;
 import org.keelfs.lock.LockOwner;
+import org.keelfs.lock.LockResult;
 import org.keelfs.lock.RangeLock;
 import org.keelfs.model.SessionId;
 import org.keelfs.wire.proto.MetadataProto.LockReply;
@@ -109,7 +109,7 @@ public final class LockCodec {
      * Encodes a result as a reply. GRACE has no reply, because the call itself fails with BUSY in
      * that case.
      */
-    public static LockReply encode(LockAnswer answer, long serverIncarnation) {
+    public static LockReply encode(LockResult answer, long serverIncarnation) {
         LockReply.Builder reply =
                 LockReply.newBuilder()
                         .setStatus(encode(answer.status()))
@@ -121,7 +121,7 @@ public final class LockCodec {
         return reply.build();
     }
 
-    private static LockStatus encode(LockAnswer.Status status) {
+    private static LockStatus encode(LockResult.Status status) {
         return switch (status) {
             case DONE -> LockStatus.LOCK_DONE;
             case CONFLICT -> LockStatus.LOCK_CONFLICT;
@@ -137,18 +137,18 @@ public final class LockCodec {
     }
 
     /** Decodes the result in a reply, or returns null if this release does not know its status. */
-    public static @Nullable LockAnswer decode(LockReply reply) {
-        LockAnswer.Status status =
+    public static @Nullable LockResult decode(LockReply reply) {
+        LockResult.Status status =
                 switch (reply.getStatus()) {
-                    case LOCK_DONE -> LockAnswer.Status.DONE;
-                    case LOCK_CONFLICT -> LockAnswer.Status.CONFLICT;
-                    case LOCK_WAITING -> LockAnswer.Status.WAITING;
-                    case LOCK_RECALLING -> LockAnswer.Status.RECALLING;
-                    case LOCK_DEADLOCK -> LockAnswer.Status.DEADLOCK;
-                    case LOCK_CANCELLED -> LockAnswer.Status.CANCELLED;
-                    case LOCK_TOO_MANY -> LockAnswer.Status.TOO_MANY;
-                    case LOCK_STALE -> LockAnswer.Status.STALE;
-                    case LOCK_LOST -> LockAnswer.Status.LOST;
+                    case LOCK_DONE -> LockResult.Status.DONE;
+                    case LOCK_CONFLICT -> LockResult.Status.CONFLICT;
+                    case LOCK_WAITING -> LockResult.Status.WAITING;
+                    case LOCK_RECALLING -> LockResult.Status.RECALLING;
+                    case LOCK_DEADLOCK -> LockResult.Status.DEADLOCK;
+                    case LOCK_CANCELLED -> LockResult.Status.CANCELLED;
+                    case LOCK_TOO_MANY -> LockResult.Status.TOO_MANY;
+                    case LOCK_STALE -> LockResult.Status.STALE;
+                    case LOCK_LOST -> LockResult.Status.LOST;
                     case LOCK_UNKNOWN, UNRECOGNIZED -> null;
                 };
         if (status == null) {
@@ -160,6 +160,6 @@ public final class LockCodec {
                                 new SessionId(reply.getConflict().getSession()),
                                 reply.getConflict())
                         : null;
-        return new LockAnswer(status, conflict, reply.getDelegated());
+        return new LockResult(status, conflict, reply.getDelegated());
     }
 }

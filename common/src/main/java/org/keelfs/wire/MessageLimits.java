@@ -198,7 +198,7 @@ public final class MessageLimits {
     public static final int MOUNT_ID_BYTES_MAX = 16;
 
     /** Users, groups, roles or hosts per LIST_PEOPLE reply; up to 4.5 kB each. */
-    public static final int PEOPLE_SHOWN_MAX = 200;
+    public static final int USERS_SHOWN_MAX = 200;
 
     /** Groups of one user, not counting the primary group. */
     public static final int USER_GROUPS_MAX = 64;

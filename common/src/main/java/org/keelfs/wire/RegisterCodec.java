@@ -142,7 +142,7 @@ public final class RegisterCodec {
     }
 
     /** Encodes the replies in the order of the operations. */
-    public static Encoded<SectorBatchReply> encodeReplies(List<SectorAnswer> answers) {
+    public static Encoded<SectorBatchReply> encodeReplies(List<SectorOutcome> answers) {
         var batch = SectorBatchReply.newBuilder();
         var payload = new ArrayList<PayloadBuffer>();
         for (var answer : answers) {
@@ -156,7 +156,7 @@ public final class RegisterCodec {
      *
      * @param operations how many operations were sent
      */
-    public static List<SectorAnswer> decodeReplies(
+    public static List<SectorOutcome> decodeReplies(
             SectorBatchReply batch, PayloadBuffer payload, int operations)
             throws GarbledFrameException {
         if (batch.getResultsCount() != operations) {
@@ -164,7 +164,7 @@ public final class RegisterCodec {
                     batch.getResultsCount() + " answers to " + operations + " operations");
         }
         var reader = new PayloadReader(payload);
-        var answers = new ArrayList<SectorAnswer>(operations);
+        var answers = new ArrayList<SectorOutcome>(operations);
         for (var result : batch.getResultsList()) {
             answers.add(decode(result, reader));
         }
@@ -252,11 +252,11 @@ public final class RegisterCodec {
 
     // ---- replies ----
 
-    private static SectorResult encode(SectorAnswer answer, List<PayloadBuffer> payload) {
+    private static SectorResult encode(SectorOutcome answer, List<PayloadBuffer> payload) {
         var result = SectorResult.newBuilder();
         switch (answer) {
-            case SectorAnswer.Replied(var reply) -> encode(reply, result, payload);
-            case SectorAnswer.CapabilityRefused(boolean renewable) ->
+            case SectorOutcome.Replied(var reply) -> encode(reply, result, payload);
+            case SectorOutcome.CapabilityRefused(boolean renewable) ->
                     result.setCapabilityRefused(renewable ? 1 : 2);
         }
         return result.build();
@@ -288,12 +288,12 @@ public final class RegisterCodec {
         }
     }
 
-    private static SectorAnswer decode(SectorResult result, PayloadReader payload)
+    private static SectorOutcome decode(SectorResult result, PayloadReader payload)
             throws GarbledFrameException {
         if (result.getResultCase() == SectorResult.ResultCase.CAPABILITY_REFUSED) {
-            return new SectorAnswer.CapabilityRefused(result.getCapabilityRefused() == 1);
+            return new SectorOutcome.CapabilityRefused(result.getCapabilityRefused() == 1);
         }
-        return new SectorAnswer.Replied(decodeReply(result, payload));
+        return new SectorOutcome.Replied(decodeReply(result, payload));
     }
 
     private static RegisterReply decodeReply(SectorResult result, PayloadReader payload)

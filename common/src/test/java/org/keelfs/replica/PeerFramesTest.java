@@ -21,7 +21,7 @@ import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.RegisterCodec;
-import org.keelfs.wire.SectorAnswer;
+import org.keelfs.wire.SectorOutcome;
 import org.keelfs.wire.proto.NodeProto.SectorBatchRequest;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
 
@@ -29,13 +29,13 @@ final class PeerFramesTest {
     private record SentFrame(List<Long> chunks, CompletableFuture<RpcReply> reply) {
         /** Each answer names its chunk. Chunk 13 has a bad capability. */
         void answer() {
-            List<SectorAnswer> answers =
+            List<SectorOutcome> answers =
                     chunks.stream()
-                            .<SectorAnswer>map(
+                            .<SectorOutcome>map(
                                     chunk ->
                                             chunk == 13
-                                                    ? new SectorAnswer.CapabilityRefused(false)
-                                                    : new SectorAnswer.Replied(
+                                                    ? new SectorOutcome.CapabilityRefused(false)
+                                                    : new SectorOutcome.Replied(
                                                             new RegisterReply.Stale(chunk)))
                             .toList();
             reply.complete(

@@ -95,7 +95,7 @@ class BadPeerTest {
         server =
                 far.listen(
                         new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
-                        RpcAuthority.METADATA_SERVER,
+                        RpcAccessPolicy.METADATA_SERVER,
                         BadPeerTest::answer);
         good = near.connect("127.0.0.1", server.address().getPort(), Role.METADATA, 1);
         callGood();
@@ -299,7 +299,7 @@ class BadPeerTest {
         server =
                 far.listen(
                         new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
-                        RpcAuthority.METADATA_SERVER,
+                        RpcAccessPolicy.METADATA_SERVER,
                         request -> {
                             var _ = request.decode(SealedRequest.parser());
                             answer(request);
@@ -628,10 +628,10 @@ class BadPeerTest {
         }
     }
 
-    private static boolean isOpen(Socket silent) {
+    private static boolean isOpen(Socket unresponsive) {
         try {
-            silent.setSoTimeout(1);
-            return silent.getInputStream().read() >= 0;
+            unresponsive.setSoTimeout(1);
+            return unresponsive.getInputStream().read() >= 0;
         } catch (IOException e) {
             return e instanceof SocketTimeoutException;
         }

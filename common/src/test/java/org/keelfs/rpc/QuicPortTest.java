@@ -72,7 +72,7 @@ final class QuicPortTest {
         var config = RpcConfig.DEFAULT.withConnectTimeoutMs(60_000).withPingMs(60_000);
         far = new RpcTransport(authority.issue("node1", Role.NODE, List.of()), config, budgets);
         near = new RpcTransport(client, config.withKind(TransportKind.QUIC));
-        server = far.listen(ANY_PORT, RpcAuthority.STORAGE_NODE, ECHO);
+        server = far.listen(ANY_PORT, RpcAccessPolicy.STORAGE_NODE, ECHO);
     }
 
     @AfterEach
@@ -193,12 +193,12 @@ final class QuicPortTest {
             var failure =
                     assertThrows(
                             BindException.class,
-                            () -> far.listen(address, RpcAuthority.STORAGE_NODE, ECHO));
+                            () -> far.listen(address, RpcAccessPolicy.STORAGE_NODE, ECHO));
             assertEquals(
                     "cannot listen on %s:%d by UDP: the address is in use by another process"
                             .formatted(address.getHostString(), address.getPort()),
                     failure.getMessage());
-            far.listen(address, RpcAuthority.RAFT_PORT, ECHO).close();
+            far.listen(address, RpcAccessPolicy.RAFT_PORT, ECHO).close();
         }
     }
 
@@ -317,7 +317,7 @@ final class QuicPortTest {
     @Test
     void aServerOnAllAddressesAnswersAtTheLoopbackAddressOfItsName() throws Exception {
         int port =
-                far.listen(new InetSocketAddress(0), RpcAuthority.STORAGE_NODE, ECHO)
+                far.listen(new InetSocketAddress(0), RpcAccessPolicy.STORAGE_NODE, ECHO)
                         .address()
                         .getPort();
         echo(near.connect("127.0.1.1", port, Role.NODE, 1), 1);
@@ -328,9 +328,10 @@ final class QuicPortTest {
         try (var other = new DatagramSocket(ANY_PORT)) {
             var taken = new InetSocketAddress(LOOPBACK, other.getLocalPort());
             assertThrows(
-                    BindException.class, () -> far.listen(taken, RpcAuthority.STORAGE_NODE, ECHO));
+                    BindException.class,
+                    () -> far.listen(taken, RpcAccessPolicy.STORAGE_NODE, ECHO));
             assertEquals(
-                    taken, far.listen(taken, RpcAuthority.STORAGE_NODE, ECHO, false).address());
+                    taken, far.listen(taken, RpcAccessPolicy.STORAGE_NODE, ECHO, false).address());
         }
     }
 }

@@ -49,7 +49,7 @@ import org.keelfs.wire.proto.MetadataProto.Xattr;
 @EnumSource(TransportKind.class)
 class RpcTransportTest {
     private static final long TIMEOUT_MS = 10_000;
-    private static final RpcAuthority ALL = (_, _) -> true;
+    private static final RpcAccessPolicy ALL = (_, _) -> true;
 
     @TempDir static Path directory;
     @TempDir Path otherDirectory;
@@ -272,7 +272,10 @@ class RpcTransportTest {
     @Test
     void aCallThatTheRoleMayNotMakeIsRefused() throws Exception {
         var server =
-                serve(metadata, RpcAuthority.METADATA_SERVER, request -> request.reply(body("")));
+                serve(
+                        metadata,
+                        RpcAccessPolicy.METADATA_SERVER,
+                        request -> request.reply(body("")));
         var peer = connect(server);
         assertStatus(
                 RpcStatus.REFUSED, peer.call(Rpcs.REGISTER_NODE, body(""), List.of(), TIMEOUT_MS));
@@ -281,7 +284,7 @@ class RpcTransportTest {
 
     @Test
     void aRoleWithoutAnyCallMayNotConnect() throws Exception {
-        var server = serve(node, RpcAuthority.STORAGE_NODE, request -> request.reply(body("")));
+        var server = serve(node, RpcAccessPolicy.STORAGE_NODE, request -> request.reply(body("")));
         var admin = authority.issue("admin1", Role.ADMIN, List.of());
         var failure =
                 assertStatus(
@@ -293,7 +296,7 @@ class RpcTransportTest {
 
     @Test
     void anotherNodeAtTheAddressOfANodeIsRefused() throws Exception {
-        var server = serve(node, RpcAuthority.STORAGE_NODE, request -> request.reply(body("")));
+        var server = serve(node, RpcAccessPolicy.STORAGE_NODE, request -> request.reply(body("")));
         var transport = new RpcTransport(client, RpcConfig.DEFAULT.withKind(kind));
         opened.add(transport);
         int port = server.address().getPort();
@@ -577,7 +580,7 @@ class RpcTransportTest {
         return serve(metadata, ALL, handler);
     }
 
-    private RpcServer serve(TlsIdentity identity, RpcAuthority allowed, RpcHandler handler)
+    private RpcServer serve(TlsIdentity identity, RpcAccessPolicy allowed, RpcHandler handler)
             throws IOException {
         var server = transport(identity).listen(loopback(), allowed, handler);
         opened.add(server);

@@ -49,14 +49,14 @@ final class RpcsTest {
                     String.join(
                             " ",
                             method.name(),
-                            roles(RpcAuthority.METADATA_SERVER, method),
-                            roles(RpcAuthority.STORAGE_NODE, method),
-                            roles(RpcAuthority.RAFT_PORT, method)));
+                            roles(RpcAccessPolicy.METADATA_SERVER, method),
+                            roles(RpcAccessPolicy.STORAGE_NODE, method),
+                            roles(RpcAccessPolicy.RAFT_PORT, method)));
         }
         assertEquals(List.of(), changed);
     }
 
-    private static String roles(RpcAuthority port, Rpc<?, ?> method) {
+    private static String roles(RpcAccessPolicy port, Rpc<?, ?> method) {
         return Stream.of(Role.values())
                 .filter(role -> port.allows(role, method))
                 .map(Role::name)

@@ -45,7 +45,7 @@ class MessageLimitsTest {
     private static final Map<String, Integer> SENT =
             Map.ofEntries(
                     Map.entry("Layout.replicas", MessageLimits.REPLICAS_MAX),
-                    Map.entry("ListPeopleReply.users", MessageLimits.PEOPLE_SHOWN_MAX),
+                    Map.entry("ListPeopleReply.users", MessageLimits.USERS_SHOWN_MAX),
                     Map.entry("UserStatus.groups", MessageLimits.USER_GROUPS_MAX),
                     Map.entry("LoginRequest.new_wallet", MessageLimits.WALLET_BYTES_MAX),
                     Map.entry("SectorBatchRequest.capabilities", MessageLimits.OPERATIONS_MAX),

@@ -196,7 +196,7 @@ class RegisterCodecTest {
                             + i.epoch()
                             + showAll(i.fixes())
                             + i.digest();
-            case SectorAnswer.Replied(RegisterReply.Values(var values)) ->
+            case SectorOutcome.Replied(RegisterReply.Values(var values)) ->
                     "values " + showAll(values);
             default -> message.toString();
         };
@@ -261,10 +261,10 @@ class RegisterCodecTest {
             };
         }
 
-        SectorAnswer answer() {
+        SectorOutcome answer() {
             return random.nextInt(8) == 0
-                    ? new SectorAnswer.CapabilityRefused(random.nextBoolean())
-                    : new SectorAnswer.Replied(reply());
+                    ? new SectorOutcome.CapabilityRefused(random.nextBoolean())
+                    : new SectorOutcome.Replied(reply());
         }
 
         private RegisterReply reply() {

@@ -292,7 +292,7 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
     private @Nullable OpenTerm leading() {
         OpenTerm now = serving;
         GroupMembership.Started started = started();
-        return now == null || now.hasEnded() || (started != null && started.raft().isSilent())
+        return now == null || now.hasEnded() || (started != null && started.raft().isUnresponsive())
                 ? null
                 : now;
     }

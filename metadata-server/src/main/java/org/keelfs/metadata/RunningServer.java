@@ -16,7 +16,7 @@ import org.keelfs.backup.StoreRestorer;
 import org.keelfs.config.TlsFiles;
 import org.keelfs.metadata.service.ServerDisk;
 import org.keelfs.process.DaemonProcess;
-import org.keelfs.rpc.RpcAuthority;
+import org.keelfs.rpc.RpcAccessPolicy;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcServer;
 import org.keelfs.rpc.RpcTransport;
@@ -77,7 +77,10 @@ public final class RunningServer implements AutoCloseable {
             RpcServer server =
                     open.add(
                             transport.listen(
-                                    port, RpcAuthority.METADATA_SERVER, leadership, config.quic()));
+                                    port,
+                                    RpcAccessPolicy.METADATA_SERVER,
+                                    leadership,
+                                    config.quic()));
             address = server.address();
             leadership.onListening(server);
             open.add(authority).start(leadership, this::readIdentity, _ -> renewCertificate());

@@ -22,7 +22,7 @@ import org.keelfs.metrics.Metric;
 import org.keelfs.metrics.MetricsEndpoint;
 import org.keelfs.metrics.RpcMetrics;
 import org.keelfs.rpc.RpcTransport;
-import org.keelfs.security.tls.PresentCertificate;
+import org.keelfs.security.tls.CurrentCertificate;
 import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
 
@@ -142,8 +142,8 @@ final class ServerMonitoring implements AutoCloseable {
     private SSLContext dashboardTls() throws IOException {
         try {
             return config.dashboardCert().toString().isEmpty()
-                    ? new PresentCertificate(identity).context()
-                    : PresentCertificate.context(config.dashboardCert(), config.dashboardKey());
+                    ? new CurrentCertificate(identity).context()
+                    : CurrentCertificate.context(config.dashboardCert(), config.dashboardKey());
         } catch (GeneralSecurityException | IOException e) {
             throw new IOException(
                     "dashboard-cert or dashboard-key cannot be used: " + e.getMessage(), e);

@@ -48,7 +48,6 @@ import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.nodes.ReplicaCensus;
 import org.keelfs.metadata.pack.PackService;
 import org.keelfs.metadata.pack.Packing;
-import org.keelfs.metadata.people.PeopleService;
 import org.keelfs.metadata.quota.QuotaLists;
 import org.keelfs.metadata.quota.QuotaService;
 import org.keelfs.metadata.restore.BackupHolds;
@@ -59,7 +58,7 @@ import org.keelfs.metadata.service.MountService;
 import org.keelfs.metadata.service.NeededNodesService;
 import org.keelfs.metadata.service.NodeService;
 import org.keelfs.metadata.service.ReadService;
-import org.keelfs.metadata.service.RecallExcuses;
+import org.keelfs.metadata.service.RecallExtensions;
 import org.keelfs.metadata.service.ResumeService;
 import org.keelfs.metadata.service.ServerDisk;
 import org.keelfs.metadata.service.SessionEnds;
@@ -75,6 +74,7 @@ import org.keelfs.metadata.snapshot.SnapshotService;
 import org.keelfs.metadata.transaction.PutNodeTransaction;
 import org.keelfs.metadata.transaction.RaiseFormatTransaction;
 import org.keelfs.metadata.transaction.ReserveEpochsTransaction;
+import org.keelfs.metadata.users.UserService;
 import org.keelfs.metadata.volume.ReplicaCountService;
 import org.keelfs.metadata.volume.VolumeService;
 import org.keelfs.metrics.Meters;
@@ -200,7 +200,7 @@ final class TermServices {
         var locks = new LockDriver(lockTable, sessions, clock);
         var removals = new RemovalDriver(log, executor);
         var missedWrites = new MissedWriteTracker(log, clock, table, lockTable, nodes, this::store);
-        var excuses = new RecallExcuses(context, nodes, disk);
+        var excuses = new RecallExtensions(context, nodes, disk);
         var ends =
                 new SessionEnds(
                         context, epochs, excuses, sessions, table, locks, removals, missedWrites);
@@ -255,8 +255,7 @@ final class TermServices {
         ticks.addAll(List.of(periodic));
     }
 
-    private PeopleService addUsers(
-            Settings settings, MetadataGroup group, Credentials credentials) {
+    private UserService addUsers(Settings settings, MetadataGroup group, Credentials credentials) {
         var certificates =
                 new CertificateService(
                         context,
@@ -269,22 +268,22 @@ final class TermServices {
                                 .refuse()
                                 .andThen(revoked -> nodes.onRevocations(revoked, this::issuedMs)));
         var issuing =
-                new PeopleService.Issuing(
+                new UserService.Issuing(
                         credentials.authority(),
                         certificates::recordNew,
                         certificates::refuseRevoked);
-        var people =
-                new PeopleService(
+        var users =
+                new UserService(
                         context,
                         sessions,
                         leases,
                         group,
                         issuing,
                         millis(settings.leases().termNs()));
-        context.executor().execute(people::evictLost);
+        context.executor().execute(users::evictLost);
         add(certificates::addTo);
-        add(people::addTo);
-        return people;
+        add(users::addTo);
+        return users;
     }
 
     private BackupHolds addSnapshots(
@@ -370,7 +369,7 @@ final class TermServices {
                 id -> packing.isPending(id) || healer.packs().isPending(id));
     }
 
-    private LogMarks marks(Settings settings, Credentials credentials, PeopleService people) {
+    private LogMarks marks(Settings settings, Credentials credentials, UserService users) {
         return new LogMarks(
                 log,
                 context.clock(),
@@ -379,7 +378,7 @@ final class TermServices {
                 credentials.keys(),
                 settings.heartbeatNs(),
                 this::evictAll,
-                people::onRestoredRevocations);
+                users::onRestoredRevocations);
     }
 
     private void evictAll() {

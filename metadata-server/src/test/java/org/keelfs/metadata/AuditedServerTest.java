@@ -18,13 +18,13 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.audit.AuditChains;
+import org.keelfs.audit.AuditContext;
 import org.keelfs.audit.AuditLine;
-import org.keelfs.audit.AuditStamp;
 import org.keelfs.base.Errno;
 import org.keelfs.metadata.store.RocksStore;
 import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.model.IdRanges;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.AuditTables;
@@ -52,8 +52,8 @@ import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 
 /** The audit log of a server, with clients that lie, and with a forger at its database. */
 class AuditedServerTest {
-    private static final SessionRights WRITER =
-            new SessionRights(VolumeRole.WRITER, IdRanges.of(1000), IdRanges.of(1000), null);
+    private static final SessionPrivileges WRITER =
+            new SessionPrivileges(VolumeRole.WRITER, IdRanges.of(1000), IdRanges.of(1000), null);
 
     @TempDir Path directory;
     private TestServer server;
@@ -150,7 +150,7 @@ class AuditedServerTest {
                 Rpcs.CLOSE_SESSION,
                 CloseSessionRequest.newBuilder().setSession(root.session).build(),
                 CloseSessionReply.parser());
-        var mount = TestPeople.mount(server, "host", WRITER);
+        var mount = TestUsers.mount(server, "host", WRITER);
         assertEquals(Errno.EACCES.number(), mount.acquire(file, LeaseMode.WRITE).getErrno());
         mount.submit(
                 TestServer.unlinkCommand(mount.root, "file")
@@ -164,7 +164,7 @@ class AuditedServerTest {
     @Test
     void aClientForgesNeitherAUidNorASessionNorTheWordOfTheServer() throws IOException {
         var victim = server.mount("victim");
-        var mount = TestPeople.mount(server, "host", WRITER);
+        var mount = TestUsers.mount(server, "host", WRITER);
         var open =
                 AccessValue.newBuilder()
                         .setInode(mount.root)
@@ -236,7 +236,7 @@ class AuditedServerTest {
                                 for (int i = 0; i < records; i++) {
                                     new AuditChains(rows)
                                             .append(
-                                                    new AuditStamp("host", 1),
+                                                    new AuditContext("host", 1),
                                                     0,
                                                     List.of(AuditEvent.getDefaultInstance()));
                                 }

@@ -20,7 +20,7 @@ import org.keelfs.model.VolumeRole;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.Role;
-import org.keelfs.wire.RightsCodec;
+import org.keelfs.wire.PrivilegesCodec;
 import org.keelfs.wire.proto.ChangeProto.DiffReply;
 import org.keelfs.wire.proto.ChangeProto.DiffRequest;
 import org.keelfs.wire.proto.ChangeProto.WatchReply;
@@ -71,11 +71,11 @@ final class ChangeServiceTest {
                         ChangePeopleRequest.newBuilder()
                                 .setAction(PeopleAction.HOST_SET)
                                 .setName("root")
-                                .setRole(RightsCodec.encode(role))
-                                .addAllUids(RightsCodec.encode(IdRanges.of(1000)));
+                                .setRole(PrivilegesCodec.encode(role))
+                                .addAllUids(PrivilegesCodec.encode(IdRanges.of(1000)));
                 assertEquals(
                         "",
-                        TestPeople.change(server.connect("admin", Role.ADMIN), order).getMessage());
+                        TestUsers.change(server.connect("admin", Role.ADMIN), order).getMessage());
                 RpcClient limited = server.connect("root", Role.CLIENT);
                 assertEquals(
                         Errno.EPERM.number(),

@@ -35,7 +35,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.base.Errno;
 import org.keelfs.model.Caller;
 import org.keelfs.model.IdRanges;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.Role;
@@ -58,10 +58,10 @@ import org.keelfs.wire.proto.MetadataProto.StatusRequest;
 final class ChangedClientTest {
     private static final int UID = 1234;
     private static final Caller USER = new Caller(UID, UID, new int[0]);
-    private static final SessionRights WRITER =
-            new SessionRights(VolumeRole.WRITER, IdRanges.of(UID), IdRanges.of(UID), null);
-    private static final SessionRights READER =
-            new SessionRights(VolumeRole.READER, IdRanges.of(UID), IdRanges.of(UID), null);
+    private static final SessionPrivileges WRITER =
+            new SessionPrivileges(VolumeRole.WRITER, IdRanges.of(UID), IdRanges.of(UID), null);
+    private static final SessionPrivileges READER =
+            new SessionPrivileges(VolumeRole.READER, IdRanges.of(UID), IdRanges.of(UID), null);
     private static final int EACCES = Errno.EACCES.number();
     private static final int EPERM = Errno.EPERM.number();
 
@@ -82,7 +82,7 @@ final class ChangedClientTest {
         hidden = make(owner, closed, "hidden", FILE | 0666, 0, 0);
         secret = make(owner, owner.root, "secret", FILE | 0600, 0, 0);
         home = make(owner, owner.root, "home", DIRECTORY | 0700, UID, UID);
-        attacker = TestPeople.mount(server, "attacker", WRITER);
+        attacker = TestUsers.mount(server, "attacker", WRITER);
     }
 
     @Test
@@ -234,7 +234,7 @@ final class ChangedClientTest {
     @Test
     void aReaderChangesNotEvenItsOwnFiles() throws Exception {
         long own = make(owner, home, "own", FILE | 0600, UID, UID);
-        var reader = TestPeople.mount(server, "reader", READER);
+        var reader = TestUsers.mount(server, "reader", READER);
         int erofs = Errno.EROFS.number();
         for (var command :
                 List.of(
@@ -299,7 +299,7 @@ final class ChangedClientTest {
 
     @Test
     void aRepeatedSequenceNumberGivesNoLease() throws IOException {
-        for (var mount : List.of(TestPeople.mount(server, "reader", READER), attacker)) {
+        for (var mount : List.of(TestUsers.mount(server, "reader", READER), attacker)) {
             assertEquals(0, errno(mount, pin(secret, true)));
             assertFalse(repeatAsCreate(mount, mount.sequence, secret).hasLease());
         }

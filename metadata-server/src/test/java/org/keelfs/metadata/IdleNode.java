@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.register.Digest;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
-import org.keelfs.rpc.RpcAuthority;
+import org.keelfs.rpc.RpcAccessPolicy;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcServer;
@@ -20,7 +20,7 @@ import org.keelfs.rpc.RpcTransport;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.RegisterCodec;
-import org.keelfs.wire.SectorAnswer;
+import org.keelfs.wire.SectorOutcome;
 import org.keelfs.wire.proto.NodeProto.SectorBatchReply;
 import org.keelfs.wire.proto.NodeProto.SectorBatchRequest;
 
@@ -48,7 +48,7 @@ final class IdleNode implements AutoCloseable {
 
     private RpcServer listen(int port) throws IOException {
         var address = new InetSocketAddress("127.0.0.1", port);
-        return transport.listen(address, RpcAuthority.STORAGE_NODE, this::answer);
+        return transport.listen(address, RpcAccessPolicy.STORAGE_NODE, this::answer);
     }
 
     private void answer(RpcRequest request) {
@@ -72,7 +72,7 @@ final class IdleNode implements AutoCloseable {
     }
 
     private static void vote(RpcRequest request) {
-        var answers = new ArrayList<SectorAnswer>();
+        var answers = new ArrayList<SectorOutcome>();
         for (var each :
                 assertDoesNotThrow(
                         () ->
@@ -80,7 +80,7 @@ final class IdleNode implements AutoCloseable {
                                         request.decode(SectorBatchRequest.parser()),
                                         request.payload()))) {
             answers.add(
-                    new SectorAnswer.Replied(
+                    new SectorOutcome.Replied(
                             switch (each.request()) {
                                 case RegisterRequest.Promise _ ->
                                         new RegisterReply.Promised(0, Digest.EMPTY);

@@ -18,7 +18,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.model.Caller;
 import org.keelfs.model.IdRanges;
 import org.keelfs.model.InodeId;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.Role;
@@ -33,8 +33,8 @@ import org.keelfs.wire.proto.SnapshotProto.SnapshotRequest;
 final class OldNumbersTest {
     private static final int UID = 1234;
     private static final Caller USER = new Caller(UID, UID, new int[0]);
-    private static final SessionRights WRITER =
-            new SessionRights(VolumeRole.WRITER, IdRanges.of(UID), IdRanges.of(UID), null);
+    private static final SessionPrivileges WRITER =
+            new SessionPrivileges(VolumeRole.WRITER, IdRanges.of(UID), IdRanges.of(UID), null);
     private static final int EACCES = Errno.EACCES.number();
     @TempDir Path directory;
     @AutoClose private TestServer server;
@@ -67,7 +67,7 @@ final class OldNumbersTest {
                                 SnapshotReply.parser())
                         .getSnapshot()
                         .getNumber();
-        attacker = TestPeople.mount(server, "attacker", WRITER);
+        attacker = TestUsers.mount(server, "attacker", WRITER);
     }
 
     private long old(long inode) {

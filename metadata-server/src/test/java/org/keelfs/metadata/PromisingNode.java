@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.List;
-import org.keelfs.rpc.RpcAuthority;
+import org.keelfs.rpc.RpcAccessPolicy;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcTransport;
@@ -34,7 +34,7 @@ final class PromisingNode {
                 transport
                         .listen(
                                 new InetSocketAddress("127.0.0.1", 0),
-                                RpcAuthority.STORAGE_NODE,
+                                RpcAccessPolicy.STORAGE_NODE,
                                 this::promise)
                         .address()
                         .getPort();

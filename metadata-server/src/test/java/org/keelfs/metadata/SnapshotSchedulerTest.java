@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.base.Errno;
 import org.keelfs.model.IdRanges;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.SnapshotReport;
@@ -155,10 +155,10 @@ final class SnapshotSchedulerTest {
     void aFailureShowsInTheStatusAndDeletesNothing() throws IOException {
         assertEquals(0, change(admin, keep("1s:200")).getErrno());
         await(() -> snapshots().size() >= 2);
-        TestServer.Mount silent = server.mount("silent");
-        long file = silent.create(silent.root, "file").getInode().getInode();
-        assertEquals(0, silent.acquire(file, LeaseMode.WRITE).getErrno());
-        silent.client.close();
+        TestServer.Mount unresponsive = server.mount("silent");
+        long file = unresponsive.create(unresponsive.root, "file").getInode().getInode();
+        assertEquals(0, unresponsive.acquire(file, LeaseMode.WRITE).getErrno());
+        unresponsive.client.close();
         await(() -> status().getSnapshots().getFailing() == 1);
         int count = snapshots().size();
         assertTrue(change(admin, keep("1s:1")).getMessage().contains("deletes at least"));
@@ -180,10 +180,10 @@ final class SnapshotSchedulerTest {
         assertEquals(Errno.EINVAL.number(), change(admin, keep("1h:255")).getErrno());
         assertEquals(0, change(admin, keep("1d:3")).getErrno());
         RpcClient limited =
-                TestPeople.mount(
+                TestUsers.mount(
                                 server,
                                 "limited",
-                                new SessionRights(
+                                new SessionPrivileges(
                                         VolumeRole.WRITER,
                                         IdRanges.of(1000),
                                         IdRanges.of(1000),

@@ -44,7 +44,7 @@ import org.keelfs.model.Caller;
 import org.keelfs.model.IdRanges;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcClient;
@@ -166,10 +166,10 @@ final class SnapshotServiceTest {
     }
 
     private TestServer.Mount limited(VolumeRole role) throws IOException {
-        return TestPeople.mount(
+        return TestUsers.mount(
                 server,
                 role.name().toLowerCase(Locale.ROOT),
-                new SessionRights(role, IdRanges.of(UID), IdRanges.of(UID), null));
+                new SessionPrivileges(role, IdRanges.of(UID), IdRanges.of(UID), null));
     }
 
     /** Lets a mount answer as usual, and returns the steps that it is asked for. */

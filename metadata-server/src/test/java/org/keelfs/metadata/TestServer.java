@@ -31,7 +31,7 @@ import org.keelfs.metadata.log.LocalLog;
 import org.keelfs.metadata.service.ServerDisk;
 import org.keelfs.model.SessionId;
 import org.keelfs.rpc.Rpc;
-import org.keelfs.rpc.RpcAuthority;
+import org.keelfs.rpc.RpcAccessPolicy;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcReply;
@@ -142,7 +142,7 @@ final class TestServer implements AutoCloseable {
                         new AuthorityParts(config, transport),
                         fatal::set);
         var term = parts.add(new ServerTerm(process, held.log(), HeldLog.NO_GROUP));
-        parts.add(transport.listen(server.address(), RpcAuthority.METADATA_SERVER, term));
+        parts.add(transport.listen(server.address(), RpcAccessPolicy.METADATA_SERVER, term));
         return held;
     }
 

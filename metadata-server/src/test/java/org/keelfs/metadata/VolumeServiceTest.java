@@ -165,7 +165,7 @@ final class VolumeServiceTest {
 
     @Test
     void aKeyringIsReplacedOnlyByTheCallerWhoKnowsIt() throws IOException {
-        var _ = TestPeople.openJoinPort(server);
+        var _ = TestUsers.openJoinPort(server);
         reconnect();
         int id = create();
         var mount = server.mount("a", NAME);
@@ -232,16 +232,16 @@ final class VolumeServiceTest {
 
     @Test
     void aNewVolumeOfTheNameInheritsNothing() throws Exception {
-        TlsIdentity alice = TestPeople.member(server, TestPeople.openJoinPort(server), 1500, 1600);
+        TlsIdentity alice = TestUsers.member(server, TestUsers.openJoinPort(server), 1500, 1600);
         reconnect();
         int id = create();
         grantAliceAndStaff();
-        var person = server.new Mount("alice", NAME, alice);
+        var user = server.new Mount("alice", NAME, alice);
         var named = server.new Mount("named", NAME, certificateFor("named"));
         var host = server.mount("host", NAME);
-        var _ = person.open();
+        var _ = user.open();
         var _ = named.open();
-        assertEquals(Errno.EPERM.number(), remove(person.client, id, true).getErrno());
+        assertEquals(Errno.EPERM.number(), remove(user.client, id, true).getErrno());
         assertThrows(CompletionException.class, () -> remove(host.client, id, true));
         assertEquals(
                 "the volume 'doomed' has 3 open sessions: unmount it everywhere, or add --force",
@@ -255,7 +255,7 @@ final class VolumeServiceTest {
         assertEquals(
                 Errno.ENODEV.number(),
                 host.ask(Rpcs.OPEN_SESSION, again, OpenSessionReply.parser()).getErrno());
-        assertEquals(Errno.ENOENT.number(), person.tryOpen().getErrno());
+        assertEquals(Errno.ENOENT.number(), user.tryOpen().getErrno());
         assertEquals(Errno.ENOENT.number(), named.tryOpen().getErrno());
         assertEquals(
                 0, server.new Mount("later", NAME, certificateFor("later")).tryOpen().getErrno());
@@ -280,8 +280,7 @@ final class VolumeServiceTest {
                                 .setName("staff")
                                 .setVolume(NAME))) {
             assertEquals(
-                    "",
-                    TestPeople.change(admin, order.setRole(RoleValue.ROLE_WRITER)).getMessage());
+                    "", TestUsers.change(admin, order.setRole(RoleValue.ROLE_WRITER)).getMessage());
         }
     }
 
@@ -291,7 +290,7 @@ final class VolumeServiceTest {
      */
     @Test
     void noRowOfARemovedVolumeRemainsAlsoAfterARestart() throws Exception {
-        TlsIdentity alice = TestPeople.member(server, TestPeople.openJoinPort(server), 1500, 1600);
+        TlsIdentity alice = TestUsers.member(server, TestUsers.openJoinPort(server), 1500, 1600);
         server.registerNodes(3);
         var other = server.mount("other");
         var _ = other.layout(other.create(other.root, "kept").getInode().getInode(), 0, true, 0);

@@ -50,7 +50,7 @@ final class ChunkReporter {
      * A gap this long triggers a new report, because the server may have given up on this node in
      * that time, and a successor of the server would not know.
      */
-    private static final long SILENCE_NS = TimeUnit.MINUTES.toNanos(2);
+    private static final long LIVENESS_TIMEOUT_NS = TimeUnit.MINUTES.toNanos(2);
 
     private final RpcCaller server;
     private final BiFunction<Long, Integer, List<Long>> chunksFrom;
@@ -100,7 +100,7 @@ final class ChunkReporter {
     /** Sends the next part if one is due, and returns the drop instructions that have arrived. */
     List<DropChunk> step(int node) throws InterruptedException {
         long nowNs = nanoTime.getAsLong();
-        if (nowNs - steppedNs > SILENCE_NS && nowNs - dueNs < 0) {
+        if (nowNs - steppedNs > LIVENESS_TIMEOUT_NS && nowNs - dueNs < 0) {
             begin();
         }
         steppedNs = nowNs;

@@ -84,7 +84,7 @@ final class MetadataLink implements AutoCloseable {
 
     private final ChunkReporter reporter;
     private final long startedAtNs = System.nanoTime();
-    private boolean silent;
+    private boolean unresponsive;
 
     /** The revocation time from the last reply that contained revocations. */
     private long revokedMs;
@@ -122,7 +122,7 @@ final class MetadataLink implements AutoCloseable {
                 heartbeatOrLog();
                 DaemonProcess.alive();
             } while (!awaitStop());
-            if (node != 0 && !silent) {
+            if (node != 0 && !unresponsive) {
                 // Tells the server where the log ends. An older copy of the store is recognised by
                 // a shorter log.
                 heartbeatOrLog();
@@ -142,17 +142,18 @@ final class MetadataLink implements AutoCloseable {
             if (node != 0) {
                 report();
             }
-            if (silent && node != 0) {
+            if (unresponsive && node != 0) {
                 LOG.info("metadata server {} answers again", server.address());
-                silent = false;
+                unresponsive = false;
             }
         } catch (RpcException e) {
-            if (!silent && (node != 0 || isFault(e.status(), System.nanoTime() - startedAtNs))) {
+            if (!unresponsive
+                    && (node != 0 || isFault(e.status(), System.nanoTime() - startedAtNs))) {
                 LOG.warn(
                         "metadata server {} does not answer: {}; trying again",
                         server.address(),
                         e.getMessage());
-                silent = true;
+                unresponsive = true;
             }
         } catch (StoreFailedException _) {
             // The store has logged the cause, and the node is shutting down. The server is not at
@@ -205,9 +206,9 @@ final class MetadataLink implements AutoCloseable {
      */
     private void onRefused(String reason, boolean busy) {
         if (busy && System.nanoTime() - startedAtNs < BUSY_NS) {
-            if (!silent) {
+            if (!unresponsive) {
                 LOG.warn("the cluster refuses this store: {}; trying again", reason);
-                silent = true;
+                unresponsive = true;
             }
             return;
         }

@@ -48,7 +48,7 @@ import org.keelfs.process.Diagnosis;
 import org.keelfs.process.LastLogError;
 import org.keelfs.rpc.LeaderFinder;
 import org.keelfs.rpc.Rpc;
-import org.keelfs.rpc.RpcAuthority;
+import org.keelfs.rpc.RpcAccessPolicy;
 import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcRequest;
@@ -162,7 +162,7 @@ public final class RunningNode implements AutoCloseable {
             this.listener =
                     transport.listen(
                             new InetSocketAddress(config.host(), config.port()),
-                            RpcAuthority.STORAGE_NODE,
+                            RpcAccessPolicy.STORAGE_NODE,
                             this::onRequest,
                             config.quic());
             this.metrics = metrics(store, index, pool, scrubber, files.errors());

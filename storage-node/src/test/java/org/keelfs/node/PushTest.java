@@ -28,7 +28,7 @@ import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.Rpcs;
-import org.keelfs.security.capability.CapabilityRights;
+import org.keelfs.security.capability.CapabilityPermissions;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.PushTags;
 import org.keelfs.wire.RegisterCodec;
@@ -137,7 +137,7 @@ final class PushTest {
         RpcClient client = cluster.calls();
         RpcClient stranger = cluster.connect("client2", Role.CLIENT);
         RpcClient node = cluster.connect("node2", Role.NODE);
-        Capability reader = capability.toBuilder().setRights(CapabilityRights.READ).build();
+        Capability reader = capability.toBuilder().setRights(CapabilityPermissions.READ).build();
         assertFails(RpcStatus.REFUSED, () -> push(client, reader, bytes));
         assertFails(RpcStatus.REFUSED, () -> push(stranger, capability, bytes));
         assertFails(RpcStatus.REFUSED, () -> push(client, capability, bytes, OTHER + 1));

@@ -38,8 +38,8 @@ import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterReply.Reason;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.ValueRun;
-import org.keelfs.security.capability.CapabilityRights;
-import org.keelfs.wire.SectorAnswer;
+import org.keelfs.security.capability.CapabilityPermissions;
+import org.keelfs.wire.SectorOutcome;
 import org.keelfs.wire.proto.MetadataProto.DropChunk;
 import org.keelfs.wire.proto.MetadataProto.Revocation;
 import org.keelfs.wire.proto.NodeProto.Capability;
@@ -126,17 +126,20 @@ class RunningNodeTest {
         assertEquals(List.of(new RegisterReply.Refused(Reason.DAMAGED)), cluster.ask(read(10, 1)));
         // A sealer may give it back, but not change it. A reader could forge the bytes.
         assertEquals(
-                List.of(new SectorAnswer.CapabilityRefused(false)),
+                List.of(new SectorOutcome.CapabilityRefused(false)),
                 cluster.send(
-                        c -> c.toBuilder().setRights(CapabilityRights.READ).build(),
+                        c -> c.toBuilder().setRights(CapabilityPermissions.READ).build(),
                         write(10, 1, 1, bytes.sectors(2, 1))));
         UnaryOperator<Capability> reader =
-                c -> c.toBuilder().setRights(CapabilityRights.READ | CapabilityRights.SEAL).build();
+                c ->
+                        c.toBuilder()
+                                .setRights(CapabilityPermissions.READ | CapabilityPermissions.SEAL)
+                                .build();
         assertEquals(
-                List.of(new SectorAnswer.CapabilityRefused(false)),
+                List.of(new SectorOutcome.CapabilityRefused(false)),
                 cluster.send(reader, write(10, 1, 2, bytes.sectors(2, 1))));
         assertEquals(
-                List.of(new SectorAnswer.Replied(new RegisterReply.Stored(0, Digest.EMPTY))),
+                List.of(new SectorOutcome.Replied(new RegisterReply.Stored(0, Digest.EMPTY))),
                 cluster.send(reader, write(10, 1, 1, bytes.sectors(2, 1))));
         var value = values(cluster.ask(read(10, 1)).getFirst()).getFirst();
         assertArrayEquals(sector, TestSectors.bytes(value.payload()));
@@ -145,16 +148,17 @@ class RunningNodeTest {
     @Test
     void capabilitiesAreChecked() throws Exception {
         var request = write(0, 1, 1, TestSectors.of(1, 1));
-        var refused = List.of(new SectorAnswer.CapabilityRefused(false));
+        var refused = List.of(new SectorOutcome.CapabilityRefused(false));
         assertEquals(
-                List.of(new SectorAnswer.CapabilityRefused(true)),
+                List.of(new SectorOutcome.CapabilityRefused(true)),
                 cluster.send(c -> c.toBuilder().setExpiresMs(1).build(), request));
         assertEquals(refused, cluster.send(c -> c.toBuilder().setChunk(1).build(), request));
         assertEquals(
                 refused, cluster.send(c -> c.toBuilder().setEpoch(EPOCH - 1).build(), request));
         assertEquals(
                 refused,
-                cluster.send(c -> c.toBuilder().setRights(CapabilityRights.READ).build(), request));
+                cluster.send(
+                        c -> c.toBuilder().setRights(CapabilityPermissions.READ).build(), request));
         assertEquals(
                 refused,
                 cluster.send(
@@ -166,10 +170,10 @@ class RunningNodeTest {
                                         .build(),
                         request));
         assertEquals(
-                List.of(new SectorAnswer.Replied(new RegisterReply.Refused(Reason.NOT_A_MEMBER))),
+                List.of(new SectorOutcome.Replied(new RegisterReply.Refused(Reason.NOT_A_MEMBER))),
                 cluster.send(c -> c.toBuilder().clearMembers().addMembers(1).build(), request));
         assertEquals(
-                List.of(new SectorAnswer.Replied(new RegisterReply.Stored(1, Digest.EMPTY))),
+                List.of(new SectorOutcome.Replied(new RegisterReply.Stored(1, Digest.EMPTY))),
                 cluster.send(UnaryOperator.identity(), request));
     }
 
@@ -178,8 +182,8 @@ class RunningNodeTest {
         var run = new SectorRun(0, 1);
         cluster.ask(write(0, 1, 1, TestSectors.of(1, 1)));
         UnaryOperator<Capability> reader =
-                c -> c.toBuilder().setRights(CapabilityRights.READ).setEpoch(EPOCH).build();
-        var refused = List.of(new SectorAnswer.CapabilityRefused(false));
+                c -> c.toBuilder().setRights(CapabilityPermissions.READ).setEpoch(EPOCH).build();
+        var refused = List.of(new SectorOutcome.CapabilityRefused(false));
         for (RegisterRequest request :
                 List.of(
                         new RegisterRequest.Write(
@@ -194,7 +198,7 @@ class RunningNodeTest {
         }
         for (RegisterRequest request :
                 List.of(read(0, 1), new RegisterRequest.Stamps(CHUNK, EPOCH, run))) {
-            assertInstanceOf(SectorAnswer.Replied.class, cluster.send(reader, request).getFirst());
+            assertInstanceOf(SectorOutcome.Replied.class, cluster.send(reader, request).getFirst());
         }
     }
 
@@ -202,13 +206,18 @@ class RunningNodeTest {
     void onlyAHealerUsesTheEpochThatNeverEnds() throws Exception {
         var fetch = new RegisterRequest.Fetch(CHUNK, 0, new SectorRun(0, 1));
         cluster.ask(write(0, 1, 1, TestSectors.of(1, 1)));
-        int allOfAClient = CapabilityRights.READ | CapabilityRights.WRITE | CapabilityRights.SEAL;
+        int allOfAClient =
+                CapabilityPermissions.READ
+                        | CapabilityPermissions.WRITE
+                        | CapabilityPermissions.SEAL;
         assertEquals(
-                List.of(new SectorAnswer.CapabilityRefused(false)),
+                List.of(new SectorOutcome.CapabilityRefused(false)),
                 cluster.send(c -> c.toBuilder().setRights(allOfAClient).build(), fetch));
         assertInstanceOf(
-                SectorAnswer.Replied.class,
-                cluster.send(c -> c.toBuilder().setRights(CapabilityRights.HEAL).build(), fetch)
+                SectorOutcome.Replied.class,
+                cluster.send(
+                                c -> c.toBuilder().setRights(CapabilityPermissions.HEAL).build(),
+                                fetch)
                         .getFirst());
     }
 

@@ -25,7 +25,7 @@ import org.keelfs.register.Digest;
 import org.keelfs.register.NonVoting;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
-import org.keelfs.rpc.RpcAuthority;
+import org.keelfs.rpc.RpcAccessPolicy;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcReply;
@@ -41,7 +41,7 @@ import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.NonVotingCodec;
 import org.keelfs.wire.RegisterCodec;
-import org.keelfs.wire.SectorAnswer;
+import org.keelfs.wire.SectorOutcome;
 import org.keelfs.wire.proto.MetadataProto.ChunkReportReply;
 import org.keelfs.wire.proto.MetadataProto.ChunkReportRequest;
 import org.keelfs.wire.proto.MetadataProto.DropChunk;
@@ -105,7 +105,7 @@ final class TestCluster implements AutoCloseable {
         metadataServer =
                 metadata.listen(
                         new InetSocketAddress("127.0.0.1", 0),
-                        RpcAuthority.METADATA_SERVER,
+                        RpcAccessPolicy.METADATA_SERVER,
                         this::onRequest);
         client = new RpcTransport(clientIdentity, RpcConfig.DEFAULT);
         startNode();
@@ -231,7 +231,7 @@ final class TestCluster implements AutoCloseable {
     }
 
     /** Sends requests in one frame under one capability each. */
-    List<SectorAnswer> send(UnaryOperator<Capability> change, RegisterRequest... requests)
+    List<SectorOutcome> send(UnaryOperator<Capability> change, RegisterRequest... requests)
             throws Exception {
         var signed = new ArrayList<SignedCapability>();
         var operations = new ArrayList<RegisterCodec.Operation>();
@@ -251,15 +251,15 @@ final class TestCluster implements AutoCloseable {
                 .toList();
     }
 
-    private static SectorAnswer withoutDigest(SectorAnswer answer) {
-        return answer instanceof SectorAnswer.Replied(RegisterReply.Stored(int delta, _))
-                ? new SectorAnswer.Replied(new RegisterReply.Stored(delta, Digest.EMPTY))
+    private static SectorOutcome withoutDigest(SectorOutcome answer) {
+        return answer instanceof SectorOutcome.Replied(RegisterReply.Stored(int delta, _))
+                ? new SectorOutcome.Replied(new RegisterReply.Stored(delta, Digest.EMPTY))
                 : answer;
     }
 
     List<RegisterReply> ask(RegisterRequest... requests) throws Exception {
         return send(UnaryOperator.identity(), requests).stream()
-                .map(answer -> ((SectorAnswer.Replied) answer).reply())
+                .map(answer -> ((SectorOutcome.Replied) answer).reply())
                 .toList();
     }
 

@@ -69,7 +69,7 @@ public final class CertificateAuthority {
     private static final Duration RENEWED_VALIDITY = Duration.ofDays(365);
 
     /** Validity of a login. A device that is not used for this long needs the password again. */
-    private static final Duration PERSON_VALIDITY = Duration.ofDays(30);
+    private static final Duration USER_VALIDITY = Duration.ofDays(30);
 
     private static final String AUTHORITY = "ca";
 
@@ -415,7 +415,7 @@ public final class CertificateAuthority {
         Duration validity =
                 switch (role) {
                     case ADMIN -> CERTIFICATE_VALIDITY;
-                    case PERSON -> PERSON_VALIDITY;
+                    case PERSON -> USER_VALIDITY;
                     case CLIENT, NODE, METADATA -> RENEWED_VALIDITY;
                 };
         try {

@@ -94,7 +94,7 @@ public record PeerIdentity(
     }
 
     /** The common name in the certificates of a user. */
-    public static String nameOfPerson(String user) {
+    public static String nameOfUser(String user) {
         return PERSON + user;
     }
 

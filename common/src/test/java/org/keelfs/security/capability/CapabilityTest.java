@@ -85,7 +85,7 @@ class CapabilityTest {
                 .addMembers(1)
                 .addMembers(3)
                 .setEpoch(8)
-                .setRights(CapabilityRights.READ | CapabilityRights.WRITE)
+                .setRights(CapabilityPermissions.READ | CapabilityPermissions.WRITE)
                 .setExpiresMs(NOW + 60_000);
     }
 

@@ -10,7 +10,7 @@ import java.util.concurrent.Callable;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.admin.BackupKeyOption;
-import org.keelfs.cli.admin.HostRights;
+import org.keelfs.cli.admin.HostPrivilegeOptions;
 import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.JoinClient;
 import org.keelfs.cli.host.PasswordFile;
@@ -86,7 +86,7 @@ final class ClusterInvite implements Callable<Integer> {
             description = "How long the token is valid; default: " + MINUTES + "m.")
     int minutes = MINUTES;
 
-    @Mixin HostRights rights = new HostRights();
+    @Mixin HostPrivilegeOptions privileges = new HostPrivilegeOptions();
     @Mixin final BackupKeyOption backupKey = new BackupKeyOption();
 
     @Override
@@ -94,7 +94,7 @@ final class ClusterInvite implements Callable<Integer> {
         if (!client && !volumes.isEmpty()) {
             throw new CliException(ExitCode.USAGE, "--volume needs --client");
         }
-        if (rights.value() != null && (!client || metadata)) {
+        if (privileges.value() != null && (!client || metadata)) {
             throw new CliException(
                     ExitCode.USAGE,
                     "--role needs --client; the host of a metadata server has all rights");
@@ -162,7 +162,7 @@ final class ClusterInvite implements Callable<Integer> {
                         .setNodes(admitsNodes())
                         .setMetadata(metadata)
                         .setBackupKeyProof(backupKeyProof(paths));
-        RightsValue limits = rights.value();
+        RightsValue limits = privileges.value();
         if (limits != null && limits.getRole() != RoleValue.ROLE_ROOT) {
             request.setRights(limits);
         }

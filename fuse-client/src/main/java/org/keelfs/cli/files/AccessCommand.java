@@ -170,13 +170,13 @@ public final class AccessCommand {
             path = options.locate(path);
             try (var session = options.open()) {
                 Attributes inode = session.files().attributes(path);
-                for (Acl.AclRight right :
-                        new TreeAccess(session).acl(inode).rights(inode.uid(), inode.gid())) {
+                for (Acl.AclGrant right :
+                        new TreeAccess(session).acl(inode).permissions(inode.uid(), inode.gid())) {
                     lines.add(listed(session, right, right.id(), false));
                 }
                 Acl inherited = new TreeAccess(session).defaultAcl(inode);
                 if (inherited != null) {
-                    for (Acl.AclRight right : inherited.rights(inode.uid(), inode.gid())) {
+                    for (Acl.AclGrant right : inherited.permissions(inode.uid(), inode.gid())) {
                         // Omit the ids of the owner entries, because a new file has its own
                         // owners.
                         lines.add(
@@ -207,7 +207,7 @@ public final class AccessCommand {
 
         private static ListedAccess listed(
                 VolumeSession session,
-                Acl.AclRight right,
+                Acl.AclGrant right,
                 @Nullable Integer id,
                 boolean inherited) {
             List<NamedId> found =

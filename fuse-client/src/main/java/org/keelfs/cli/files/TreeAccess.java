@@ -17,7 +17,7 @@ import org.keelfs.model.Caller;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.namespace.Acl;
 import org.keelfs.namespace.Modes;
 
@@ -91,7 +91,7 @@ final class TreeAccess {
      * The first directory above a path that a member of only this group may not search, or null.
      */
     @Nullable String closedParent(String path, int gid) {
-        var member = new Caller(SessionRights.NOBODY, gid, new int[0], 0);
+        var member = new Caller(SessionPrivileges.NOBODY, gid, new int[0], 0);
         var parent = new StringBuilder("/");
         for (Name name : VolumeFiles.components(path)) {
             Attributes directory = paths.attributes(parent.toString());

@@ -36,7 +36,7 @@ public final class JobCommand {
      */
     static List<StoppedJob> stoppedOn(Path mountPoint) {
         try {
-            return MountAnswers.ask(mountPoint, MountInspector.JOBS, StoppedJob[].class);
+            return MountQueries.ask(mountPoint, MountInspector.JOBS, StoppedJob[].class);
         } catch (FsException e) {
             if (e.errno() == Errno.ENODATA || e.errno() == Errno.EOPNOTSUPP) {
                 return List.of();
@@ -112,7 +112,7 @@ public final class JobCommand {
             Path mountPoint = MountTable.mountOf(directory);
             String question = MountInspector.RELEASE_JOB + (id == null ? "0" : id);
             try {
-                for (StoppedJob job : MountAnswers.ask(mountPoint, question, StoppedJob[].class)) {
+                for (StoppedJob job : MountQueries.ask(mountPoint, question, StoppedJob[].class)) {
                     System.out.printf(
                             "job %d (%s) is released%n", job.job(), Printable.of(job.program()));
                 }

@@ -15,7 +15,7 @@ import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
-import org.keelfs.client.rights.NfsExportedFileSystem;
+import org.keelfs.client.permissions.NfsExportedFileSystem;
 import org.keelfs.fuse.kernel.MountQuestions;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;

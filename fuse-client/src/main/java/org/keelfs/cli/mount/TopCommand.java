@@ -158,7 +158,7 @@ public final class TopCommand implements Callable<Integer> {
                 JsonOutput.print(rates);
             } else {
                 List<String> lines = processes(rates);
-                MountAnswers.ask(mountPoint, MountInspector.WAITS, Wait[].class)
+                MountQueries.ask(mountPoint, MountInspector.WAITS, Wait[].class)
                         .forEach(
                                 wait ->
                                         lines.add(
@@ -178,7 +178,7 @@ public final class TopCommand implements Callable<Integer> {
     }
 
     private static List<ProcessActivity> uses(Path mountPoint) {
-        return MountAnswers.ask(mountPoint, MountInspector.PROCESSES, ProcessActivity[].class);
+        return MountQueries.ask(mountPoint, MountInspector.PROCESSES, ProcessActivity[].class);
     }
 
     /**

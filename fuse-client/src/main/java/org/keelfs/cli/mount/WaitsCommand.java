@@ -34,7 +34,7 @@ public final class WaitsCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         Path mountPoint = MountTable.mountOf(directory);
-        List<Wait> waits = MountAnswers.ask(mountPoint, MountInspector.WAITS, Wait[].class);
+        List<Wait> waits = MountQueries.ask(mountPoint, MountInspector.WAITS, Wait[].class);
         List<StoppedJob> stopped = JobCommand.stoppedOn(mountPoint);
         if (json.isSet()) {
             JsonOutput.print(

@@ -69,7 +69,7 @@ public record PackRuleSet(List<PackRule> all) {
         // The role in the volume decides, not the local user, because the owner of a cluster need
         // not be root.
         Call call =
-                session.fileSystem().rights().isLimited()
+                session.fileSystem().privileges().isUnprivileged()
                         ? session.call()
                         : session.call().as(Caller.ROOT);
         try {

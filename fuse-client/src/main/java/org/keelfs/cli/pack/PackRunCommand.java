@@ -134,7 +134,7 @@ final class PackRunCommand implements Callable<Integer> {
             try (var session = options.ofHost(volume).open(PURPOSE, FileWalk.SETTINGS)) {
                 PackRuleSet rules = PackRuleSet.read(session);
                 if (!rules.all().isEmpty()
-                        && !session.fileSystem().rights().isLimited()
+                        && !session.fileSystem().privileges().isUnprivileged()
                         && takeTurn(session, volume)) {
                     hasRules = true;
                     pack(session, rules, "/");

@@ -14,8 +14,8 @@ import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.LoginFiles;
 import org.keelfs.config.TlsFiles;
 import org.keelfs.crypto.OneTimeSecret;
-import org.keelfs.report.PeopleReport;
 import org.keelfs.report.QuotaReport;
+import org.keelfs.report.UsersReport;
 import org.keelfs.rpc.LeaderFinder;
 import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcClient;
@@ -245,7 +245,7 @@ public final class AdminConnection implements AutoCloseable {
     }
 
     /** Changes users, groups, roles or hosts. Throws if the reply is an error. */
-    public ChangePeopleReply changePeople(ChangePeopleRequest.Builder request)
+    public ChangePeopleReply changeUsers(ChangePeopleRequest.Builder request)
             throws InterruptedException {
         if (Math.max(request.getNameBytes().size(), request.getGroupBytes().size())
                 > MessageLimits.CERTIFICATE_NAME_MAX) {
@@ -262,8 +262,8 @@ public final class AdminConnection implements AutoCloseable {
     }
 
     /** The listings of users, groups, roles and hosts. */
-    public PeopleReport people() {
-        return new PeopleReport(
+    public UsersReport users() {
+        return new UsersReport(
                 request -> {
                     try {
                         return call(Rpcs.LIST_PEOPLE, request);

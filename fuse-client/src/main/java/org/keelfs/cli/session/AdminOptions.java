@@ -41,7 +41,7 @@ public final class AdminOptions {
 
     /** Returns a connection to the metadata server, which is established by the first call. */
     public AdminConnection connect() throws Exception {
-        if (isPerson()) {
+        if (isLoggedInUser()) {
             throw new CliException(
                     ExitCode.REFUSED,
                     "only an administrator runs this command: your login is not enough; see --dir");
@@ -53,8 +53,8 @@ public final class AdminOptions {
      * Connects as an administrator, or as the logged-in user if that user has no administrator's
      * files and specifies none.
      */
-    public AdminConnection connectAsAdminOrPerson() throws Exception {
-        if (isPerson()) {
+    public AdminConnection connectAsAdminOrUser() throws Exception {
+        if (isLoggedInUser()) {
             return AdminConnection.of(LoginFiles.ofThisUser());
         }
         if (!isGiven() && Files.notExists(paths().admin())) {
@@ -68,7 +68,7 @@ public final class AdminOptions {
     }
 
     /** Whether the caller has only a user's login, and no administrator's files. */
-    public boolean isPerson() {
+    public boolean isLoggedInUser() {
         return !isGiven()
                 && LoginFiles.ofThisUser().isLoggedIn()
                 && !(Files.isReadable(paths().admin()) && Files.isReadable(load().key()));

@@ -33,7 +33,7 @@ import org.keelfs.client.volume.VolumeFiles;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.wire.proto.MetadataProto.PackRunCounts;
 import org.keelfs.wire.proto.PeopleProto.NamedId;
@@ -381,8 +381,8 @@ public final class VolumeSession implements AutoCloseable {
      * write regardless of the mode.
      */
     public boolean mayWrite(Attributes file) {
-        SessionRights rights = stack.fileSystem().rights();
-        return (rights.role() != VolumeRole.READER && rights.hasUid(file.uid()))
+        SessionPrivileges privileges = stack.fileSystem().privileges();
+        return (privileges.role() != VolumeRole.READER && privileges.hasUid(file.uid()))
                 || stack.checked().mayWrite(call, file.inode());
     }
 

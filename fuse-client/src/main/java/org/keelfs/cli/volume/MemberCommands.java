@@ -15,7 +15,7 @@ import org.keelfs.cli.output.JsonOption;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
 import org.keelfs.crypto.PrivateKeys;
-import org.keelfs.wire.RightsCodec;
+import org.keelfs.wire.PrivilegesCodec;
 import org.keelfs.wire.proto.KeysProto.MemberSlot;
 import org.keelfs.wire.proto.KeysProto.ReadKeysReply;
 import picocli.CommandLine.Command;
@@ -169,7 +169,7 @@ final class MemberCommands {
                 String role =
                         owns
                                 ? "owner"
-                                : RightsCodec.decode(each.getRole())
+                                : PrivilegesCodec.decode(each.getRole())
                                         .name()
                                         .toLowerCase(Locale.ROOT);
                 all.put(

@@ -119,7 +119,7 @@ public final class VolumeCommand {
                         name);
                 return ExitCode.OK;
             }
-            if (admin.isPerson()) {
+            if (admin.isLoggedInUser()) {
                 throw new CliException(
                         ExitCode.REFUSED,
                         "only an administrator makes an ordinary volume: add --private for one of your own");

@@ -12,7 +12,7 @@ import org.keelfs.cli.session.AdminOptions;
 import org.keelfs.crypto.SlotSecret;
 import org.keelfs.join.LoginToken;
 import org.keelfs.model.VolumeRole;
-import org.keelfs.wire.RightsCodec;
+import org.keelfs.wire.PrivilegesCodec;
 import org.keelfs.wire.proto.KeysProto.ReadKeysReply;
 import org.keelfs.wire.proto.PeopleProto.ChangePeopleRequest;
 import org.keelfs.wire.proto.PeopleProto.PeopleAction;
@@ -49,13 +49,13 @@ final class VolumeGrant implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         LoginFiles login = LoginFiles.ofThisUser();
-        if (admin.isPerson()
+        if (admin.isLoggedInUser()
                 || (!admin.isGiven()
                         && login.isLoggedIn()
                         && login.privateSecret(volume) != null)) {
             return grantPrivate();
         }
-        try (var server = admin.connectAsAdminOrPerson()) {
+        try (var server = admin.connectAsAdminOrUser()) {
             KeyGrant grant = KeyGrant.of(server, volume, admin, passwordFile);
             var request =
                     ChangePeopleRequest.newBuilder()
@@ -63,9 +63,9 @@ final class VolumeGrant implements Callable<Integer> {
                             .setName(user)
                             .addSlots(grant.slot());
             if (role != null) {
-                request.setRole(RightsCodec.encode(role));
+                request.setRole(PrivilegesCodec.encode(role));
             }
-            var _ = server.changePeople(request);
+            var _ = server.changeUsers(request);
             System.err.printf(
                     "%s runs `keelfs volume accept` with this token%s:%n",
                     user, role == null ? ", and needs a role in the volume" : "");
@@ -89,7 +89,7 @@ final class VolumeGrant implements Callable<Integer> {
             ReadKeysReply present = shared.read();
             if (!user.equals(present.getOwner())) {
                 SlotChange change = shared.begin(present);
-                secret = change.grant(user, role == null ? null : RightsCodec.encode(role));
+                secret = change.grant(user, role == null ? null : PrivilegesCodec.encode(role));
                 shared.commit(change);
                 System.err.printf(
                         "Modes and ACLs count too: `keelfs access grant / %s read|write --volume %s` opens all files to her.%n",

@@ -92,7 +92,7 @@ public final class VolumeListing {
         @Override
         public Integer call() throws Exception {
             VolumeReply all;
-            try (var server = admin.connectAsAdminOrPerson()) {
+            try (var server = admin.connectAsAdminOrUser()) {
                 all = all(server);
             }
             if (json.isSet()) {
@@ -136,7 +136,7 @@ public final class VolumeListing {
         @Override
         public Integer call() throws Exception {
             ListedVolume volume;
-            try (var server = admin.connectAsAdminOrPerson()) {
+            try (var server = admin.connectAsAdminOrUser()) {
                 volume = ListedVolume.of(VolumeCommand.find(server, name), "active");
             }
             if (json.isSet()) {

@@ -56,14 +56,14 @@ final class VolumePasswd implements Callable<Integer> {
                 passwordFile == null
                         ? SecretFile.passwordOf(PasswordFile.defaultFile(admin.paths()), name)
                         : passwordFile;
-        try (var server = admin.connectAsAdminOrPerson()) {
+        try (var server = admin.connectAsAdminOrUser()) {
             if (!VolumeCommand.find(server, name).getOwner().isEmpty()) {
                 throw new CliException(
                         ExitCode.USAGE,
                         "the volume %s is private, and has no password; `keelfs user passwd` changes your own"
                                 .formatted(name));
             }
-            if (admin.isPerson()) {
+            if (admin.isLoggedInUser()) {
                 throw new CliException(
                         ExitCode.REFUSED, "only an administrator changes the password of a volume");
             }

@@ -54,7 +54,7 @@ final class VolumeRemove implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
-        try (var server = admin.connectAsAdminOrPerson()) {
+        try (var server = admin.connectAsAdminOrUser()) {
             VolumeReply all = VolumeListing.all(server);
             VolumeInfo volume = named(all.getVolumesList().stream());
             if (volume != null) {
@@ -97,7 +97,7 @@ final class VolumeRemove implements Callable<Integer> {
                         .setId(volume.getId())
                         .setForce(force);
         VolumePasswd.tellInvitations(server.removeVolume(request.build()));
-        if (admin.isPerson()) {
+        if (admin.isLoggedInUser()) {
             Files.deleteIfExists(LoginFiles.ofThisUser().secret(name));
         }
     }

@@ -8,7 +8,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.wire.proto.AuditProto.AccessBatch;
 import org.keelfs.wire.proto.AuditProto.AccessKind;
 import org.keelfs.wire.proto.AuditProto.AccessValue;
@@ -27,7 +27,7 @@ public final class AccessLog {
     private static final int ROOM = 7_168;
 
     /** Once this much of the capacity is used, the rest is reserved for users with few events. */
-    private static final int COMMON_ROOM = 6_144;
+    private static final int COMMON_HEADROOM = 6_144;
 
     private static final int FEW_EVENTS = 64;
 
@@ -61,7 +61,8 @@ public final class AccessLog {
             return;
         }
         int weight = 1 + (name == null ? 0 : name.length() / EVENT_BYTES);
-        if (used + weight <= (usedByUser.getOrDefault(uid, 0) < FEW_EVENTS ? ROOM : COMMON_ROOM)) {
+        if (used + weight
+                <= (usedByUser.getOrDefault(uid, 0) < FEW_EVENTS ? ROOM : COMMON_HEADROOM)) {
             listed.put(access, 1);
             used += weight;
             usedByUser.merge(uid, weight, Integer::sum);
@@ -69,7 +70,7 @@ public final class AccessLog {
             counted.merge(
                     new Access(
                             kind,
-                            counted.size() < COUNTS_MAX ? uid : SessionRights.NOBODY,
+                            counted.size() < COUNTS_MAX ? uid : SessionPrivileges.NOBODY,
                             0,
                             null,
                             errno),

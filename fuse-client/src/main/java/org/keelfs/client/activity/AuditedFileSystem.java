@@ -5,7 +5,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.audit.CommandTrail;
 import org.keelfs.base.FsException;
 import org.keelfs.client.api.AttributeChange;
-import org.keelfs.client.api.AttributesAnswer;
+import org.keelfs.client.api.CachedAttributes;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.Created;
 import org.keelfs.client.api.Entry;
@@ -66,7 +66,7 @@ public final class AuditedFileSystem extends ForwardingFileSystem {
     }
 
     @Override
-    public AttributesAnswer setAttributes(Call call, InodeId inode, AttributeChange change) {
+    public CachedAttributes setAttributes(Call call, InodeId inode, AttributeChange change) {
         try {
             return inner.setAttributes(call, inode, change);
         } catch (FsException e) {

@@ -23,7 +23,7 @@ public final class WaitReasons {
      * A mount that has not renewed its session for this long is reported as unreachable. A live
      * mount renews more often.
      */
-    private static final long SILENT_MS = 8_000;
+    private static final long UNRESPONSIVE_MS = 8_000;
 
     private final InodeId root;
     private final Function<InodeId, String> paths;
@@ -82,9 +82,9 @@ public final class WaitReasons {
         if (others != null && resumption.get() instanceof String reason) {
             return reason;
         }
-        String silent = chunks.awaitedNodes(inode);
-        if (!silent.isEmpty()) {
-            return "storage nodes: " + silent;
+        String unresponsive = chunks.awaitedNodes(inode);
+        if (!unresponsive.isEmpty()) {
+            return "storage nodes: " + unresponsive;
         }
         if (others == null) {
             return "the metadata server at " + serverAddress.get() + ", which does not answer";
@@ -124,18 +124,18 @@ public final class WaitReasons {
                         && blocker.getDirectory() == volumeInode(operation.inode()).value();
         String file =
                 lookedUp ? path(operation, named) : path(new InodeId(blocker.getInode()), named);
-        String silent =
-                blocker.getSilentMs() < SILENT_MS
+        String unresponsive =
+                blocker.getSilentMs() < UNRESPONSIVE_MS
                         ? ""
                         : ", which is unreachable for %d s"
                                 .formatted(blocker.getSilentMs() / 1_000);
         if (!blocker.getLock()) {
             return "the lease of %s, which is with %s%s"
-                    .formatted(file, blocker.getHolder(), silent);
+                    .formatted(file, blocker.getHolder(), unresponsive);
         }
         String process = blocker.getPid() == 0 ? "" : "process " + blocker.getPid() + " on ";
         return "a lock on %s, which is with %s%s%s"
-                .formatted(file, process, blocker.getHolder(), silent);
+                .formatted(file, process, blocker.getHolder(), unresponsive);
     }
 
     /** Path of the operation's file within the volume, as far as it is known. */

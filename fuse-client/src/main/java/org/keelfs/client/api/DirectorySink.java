@@ -9,7 +9,7 @@ import org.keelfs.model.Name;
 /** Receives the entries of readdir. */
 public interface DirectorySink {
     /** Whether an entry with this name fits. */
-    default boolean hasRoom(Name name) {
+    default boolean hasCapacity(Name name) {
         return true;
     }
 
@@ -29,8 +29,8 @@ public interface DirectorySink {
     default DirectorySink mapping(UnaryOperator<InodeId> numbers, UnaryOperator<Entry> entries) {
         return new DirectorySink() {
             @Override
-            public boolean hasRoom(Name name) {
-                return DirectorySink.this.hasRoom(name);
+            public boolean hasCapacity(Name name) {
+                return DirectorySink.this.hasCapacity(name);
             }
 
             @Override

@@ -7,7 +7,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 
 /**
  * The POSIX operations on inodes, which every adapter calls. The interface does not depend on FUSE.
@@ -38,7 +38,7 @@ public interface FileSystem {
     void forget(InodeId inode, long lookups);
 
     /** The attributes that stat(2) shows. */
-    default AttributesAnswer getAttributes(Call call, InodeId inode) {
+    default CachedAttributes getAttributes(Call call, InodeId inode) {
         return getAttributes(call, inode, false);
     }
 
@@ -48,9 +48,9 @@ public interface FileSystem {
      * @param forSize whether the kernel asks in order to update its own size of an open file, as it
      *     does for lseek(2) and cached reads (FUSE_GETATTR_FH)
      */
-    AttributesAnswer getAttributes(Call call, InodeId inode, boolean forSize);
+    CachedAttributes getAttributes(Call call, InodeId inode, boolean forSize);
 
-    AttributesAnswer setAttributes(Call call, InodeId inode, AttributeChange change);
+    CachedAttributes setAttributes(Call call, InodeId inode, AttributeChange change);
 
     /**
      * FS_IOC_SETFLAGS: sets all of {@link Attributes#flags}. EOPNOTSUPP for flags that are not
@@ -202,7 +202,7 @@ public interface FileSystem {
      * Returns the permissions of the current session. A later session may have different ones.
      * Never blocks.
      */
-    default SessionRights rights() {
-        return SessionRights.ROOT;
+    default SessionPrivileges privileges() {
+        return SessionPrivileges.ROOT;
     }
 }

@@ -4,7 +4,7 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 
 /**
  * Passes each operation on to another file system. A decorator overrides the operations that it
@@ -46,12 +46,12 @@ public abstract class ForwardingFileSystem implements FileSystem {
     }
 
     @Override
-    public AttributesAnswer getAttributes(Call call, InodeId inode, boolean forSize) {
+    public CachedAttributes getAttributes(Call call, InodeId inode, boolean forSize) {
         return inner.getAttributes(admit(call), in(inode), forSize);
     }
 
     @Override
-    public AttributesAnswer setAttributes(Call call, InodeId inode, AttributeChange change) {
+    public CachedAttributes setAttributes(Call call, InodeId inode, AttributeChange change) {
         return inner.setAttributes(admit(call), in(inode), change);
     }
 
@@ -263,7 +263,7 @@ public abstract class ForwardingFileSystem implements FileSystem {
     }
 
     @Override
-    public SessionRights rights() {
-        return inner.rights();
+    public SessionPrivileges privileges() {
+        return inner.privileges();
     }
 }

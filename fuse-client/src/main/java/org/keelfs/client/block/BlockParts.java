@@ -4,8 +4,8 @@ import java.util.concurrent.Executor;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.lock.FileLocks;
 import org.keelfs.client.meta.MetadataSession;
+import org.keelfs.client.permissions.CheckedFileSystem;
 import org.keelfs.client.quorum.ChunkIo;
-import org.keelfs.client.rights.CheckedFileSystem;
 import org.keelfs.crypto.VolumeKeys;
 
 /**

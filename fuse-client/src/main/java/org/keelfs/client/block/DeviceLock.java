@@ -21,7 +21,7 @@ import org.keelfs.wire.proto.MetadataProto.ExplainRequest;
  */
 final class DeviceLock implements AutoCloseable {
     /** A holder that has missed two renewals is probably dead. */
-    private static final long SILENT_MS = 5_000;
+    private static final long UNRESPONSIVE_MS = 5_000;
 
     /**
      * How long to wait for an unresponsive holder. The server evicts a dead holder sooner than
@@ -69,7 +69,9 @@ final class DeviceLock implements AutoCloseable {
             boolean lives =
                     holders.stream()
                             .anyMatch(
-                                    one -> !one.getDisconnected() && one.getSilentMs() < SILENT_MS);
+                                    one ->
+                                            !one.getDisconnected()
+                                                    && one.getSilentMs() < UNRESPONSIVE_MS);
             if (lives || System.nanoTime() - beganNs > EVICTION_NS) {
                 String names =
                         holders.stream().map(Blocker::getHolder).collect(Collectors.joining(", "));

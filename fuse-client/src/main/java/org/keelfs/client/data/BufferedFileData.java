@@ -66,7 +66,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
     private final DataConfig config;
     private final DataParts parts;
     private final ChunkIo io;
-    private final Semaphore room;
+    private final Semaphore dirtyPermits;
     private final Fetcher fetcher;
     private final ReadAhead readAhead;
     private final Flusher flusher;
@@ -95,9 +95,9 @@ public final class BufferedFileData implements FileData, AutoCloseable {
             ScheduledExecutorService timer) {
         this.config = config;
         this.io = io;
-        var pool = new PagePool(config.framesMax());
-        this.room = new Semaphore(config.dirtyFramesMax(), true);
-        this.statistics = new DataStatistics(pool, room, config.dirtyFramesMax());
+        var pool = new PagePool(config.pagesMax());
+        this.dirtyPermits = new Semaphore(config.dirtyPagesMax(), true);
+        this.statistics = new DataStatistics(pool, dirtyPermits, config.dirtyPagesMax());
         this.parts =
                 new DataParts(
                         io,
@@ -116,11 +116,12 @@ public final class BufferedFileData implements FileData, AutoCloseable {
         int aheadRuns = (int) ((config.cleanBytesMax() / 4) >> 20);
         this.fetcher = new Fetcher(parts, Math.max(1, aheadRuns));
         this.readAhead = new ReadAhead(config.readAheadBytesMax(), config.cleanBytesMax() / 4);
-        var sender = new RunSender(parts, room, statistics);
+        var sender = new RunSender(parts, dirtyPermits, statistics);
         this.flusher = new Flusher(parts, sender, dirtyFiles, placeable, config.dirtyAgeMs());
-        this.writeBuffer = new WriteBuffer(parts, fetcher, flusher, room, config.dirtyFramesMax());
+        this.writeBuffer =
+                new WriteBuffer(parts, fetcher, flusher, dirtyPermits, config.dirtyPagesMax());
         var chunks = new ChunkMap(parts);
-        this.eraser = new RangeEraser(parts, chunks, fetcher, writeBuffer, room);
+        this.eraser = new RangeEraser(parts, chunks, fetcher, writeBuffer, dirtyPermits);
         this.seeker = new DataSeeker(parts, chunks);
         long tickMs = Math.max(1, Math.min(TICK_MS, config.dirtyAgeMs() / 4));
         this.ticker =
@@ -549,7 +550,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
                 files.remove(inode, file);
             }
             parts.cache().give(freed);
-            room.release(cleaned);
+            dirtyPermits.release(cleaned);
             file.abandoned.complete(true);
         }
         io.forget(inode);
@@ -557,9 +558,9 @@ public final class BufferedFileData implements FileData, AutoCloseable {
     }
 
     @Override
-    public NavigableMap<Long, byte[]> copyUnsent(InodeId inode, long from, int sectorsMax) {
+    public NavigableMap<Long, byte[]> copyDirty(InodeId inode, long from, int sectorsMax) {
         FilePages file = files.get(inode);
-        return file == null ? new TreeMap<>() : file.copyUnsent(from, sectorsMax);
+        return file == null ? new TreeMap<>() : file.copyDirty(from, sectorsMax);
     }
 
     /** Runs the action on the pages of an inode, which stay in memory until it ends. */
@@ -625,8 +626,8 @@ public final class BufferedFileData implements FileData, AutoCloseable {
         }
         bound();
         parts.cache().bound();
-        long framesBytes = (long) parts.pool().residentCount() * RunSplitter.SECTOR;
-        parts.cache().resize(config.framesBeside(SystemMemory.residentBytes() - framesBytes));
+        long pagesBytes = (long) parts.pool().residentCount() * RunSplitter.SECTOR;
+        parts.cache().resize(config.pagesBeside(SystemMemory.residentBytes() - pagesBytes));
     }
 
     private FilePages pages(InodeId inode) {

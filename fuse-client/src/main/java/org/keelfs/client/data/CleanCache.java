@@ -86,7 +86,7 @@ final class CleanCache {
      * the number of blocks that hold only zeros and therefore have no pages.
      */
     void bound() {
-        int surplus = forgetDropped() - pool.framesMax();
+        int surplus = forgetDropped() - pool.pagesMax();
         if (surplus > 0) {
             var freed = new PageList(PageBlock.SECTORS);
             for (int left = 2 * surplus; left > 0; left--) {

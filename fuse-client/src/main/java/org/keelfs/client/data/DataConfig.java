@@ -9,7 +9,7 @@ import org.keelfs.model.SectorRun;
  * @param dirtyBytesMax the maximum of dirty bytes, above which writers block
  * @param dirtyBytesFirst the initial limit on dirty bytes, until the link has shown its throughput;
  *     see {@link DirtyLimit}
- * @param cleanBytesMax additional bytes for clean decrypted sectors; see {@link #framesBeside}
+ * @param cleanBytesMax additional bytes for clean decrypted sectors; see {@link #pagesBeside}
  * @param dirtyAgeMs the age at which dirty bytes are written back, so that they are durable within
  *     5 s
  * @param readAheadBytesMax the read-ahead limit of one sequential reader, unless the latency of the
@@ -65,12 +65,12 @@ public record DataConfig(
                 operationTimeoutMs);
     }
 
-    int dirtyFramesMax() {
+    int dirtyPagesMax() {
         return Math.toIntExact(dirtyBytesMax / SectorRun.SECTOR_BYTES);
     }
 
-    int framesMax() {
-        return framesBeside(0);
+    int pagesMax() {
+        return pagesBeside(0);
     }
 
     /**
@@ -79,7 +79,7 @@ public record DataConfig(
      * cache that gives way because the kernel also caches most sectors, whereas only the mount
      * holds leases.
      */
-    int framesBeside(long otherBytes) {
+    int pagesBeside(long otherBytes) {
         long cleanBytes =
                 Math.clamp(
                         cleanBytesMax + OTHER_BYTES - otherBytes,

@@ -12,8 +12,8 @@ public final class DataStatistics {
     private static final long REFUSED_NS = 5_000_000_000L;
 
     private final PagePool pool;
-    private final Semaphore room;
-    private final int roomMax;
+    private final Semaphore dirtyPermits;
+    private final int headroomMax;
     private final LongAdder hits = new LongAdder();
     private final LongAdder misses = new LongAdder();
     private final LongAdder slowTicks = new LongAdder();
@@ -21,10 +21,10 @@ public final class DataStatistics {
     private final LongAdder refusedRuns = new LongAdder();
     private volatile long refusedNs = System.nanoTime() - REFUSED_NS;
 
-    DataStatistics(PagePool pool, Semaphore room, int roomMax) {
+    DataStatistics(PagePool pool, Semaphore dirtyPermits, int headroomMax) {
         this.pool = pool;
-        this.room = room;
-        this.roomMax = roomMax;
+        this.dirtyPermits = dirtyPermits;
+        this.headroomMax = headroomMax;
     }
 
     void onRead(boolean hit) {
@@ -72,7 +72,7 @@ public final class DataStatistics {
 
     /** Bytes written and not yet stored at a majority. */
     public long dirtyBytes() {
-        return (long) (roomMax - room.availablePermits()) * RunSplitter.SECTOR;
+        return (long) (headroomMax - dirtyPermits.availablePermits()) * RunSplitter.SECTOR;
     }
 
     /** Decrypted sectors in memory, clean and dirty. */

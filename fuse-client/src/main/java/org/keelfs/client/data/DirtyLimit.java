@@ -92,7 +92,7 @@ final class DirtyLimit {
      *
      * @param flush starts the write-back of all files
      */
-    void awaitRoom(Runnable flush) throws InterruptedException {
+    void awaitCapacity(Runnable flush) throws InterruptedException {
         long beganNs = nanoTime.getAsLong();
         while (isReached()) {
             flush.run();

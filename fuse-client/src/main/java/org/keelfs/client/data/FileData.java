@@ -223,5 +223,5 @@ public interface FileData {
      *
      * @param sectorsMax the maximum number of sectors to copy
      */
-    NavigableMap<Long, byte[]> copyUnsent(InodeId inode, long from, int sectorsMax);
+    NavigableMap<Long, byte[]> copyDirty(InodeId inode, long from, int sectorsMax);
 }

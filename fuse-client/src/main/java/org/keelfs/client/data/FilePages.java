@@ -522,8 +522,8 @@ final class FilePages {
         return freed;
     }
 
-    /** See {@link FileData#copyUnsent}. Takes the lock. */
-    NavigableMap<Long, byte[]> copyUnsent(long from, int sectorsMax) {
+    /** See {@link FileData#copyDirty}. Takes the lock. */
+    NavigableMap<Long, byte[]> copyDirty(long from, int sectorsMax) {
         var copies = new TreeMap<Long, byte[]>();
         try (var _ = lock.hold()) {
             for (PageBlock block : blocks.values()) {

@@ -19,7 +19,7 @@ final class PagePool {
 
     private static final int SLAB_SHIFT = 8;
 
-    private final int framesMax;
+    private final int pagesMax;
 
     /** Each entry is set once, before any of its pages is handed out. */
     private final ByteBuffer[] slabs;
@@ -53,14 +53,14 @@ final class PagePool {
 
     PagePool(int frames) {
         int slabMax = (frames + SLAB_FRAMES - 1) >> SLAB_SHIFT;
-        this.framesMax = slabMax << SLAB_SHIFT;
+        this.pagesMax = slabMax << SLAB_SHIFT;
         this.slabs = new ByteBuffer[slabMax];
-        this.free = new int[framesMax];
-        this.limit = framesMax;
+        this.free = new int[pagesMax];
+        this.limit = pagesMax;
     }
 
-    int framesMax() {
-        return framesMax;
+    int pagesMax() {
+        return pagesMax;
     }
 
     /** Returns the number of pages in use. */
@@ -77,7 +77,7 @@ final class PagePool {
      * Limits the number of pages in use from now on, and releases the memory of free pages above
      * that limit.
      *
-     * @param frames at most {@link #framesMax}
+     * @param frames at most {@link #pagesMax}
      */
     void limit(int frames) {
         synchronized (this) {

@@ -28,21 +28,21 @@ final class RangeEraser {
     private final ChunkMap chunks;
     private final Fetcher fetcher;
     private final WriteBuffer writeBuffer;
-    private final Semaphore room;
+    private final Semaphore dirtyPermits;
 
     RangeEraser(
             DataParts parts,
             ChunkMap chunks,
             Fetcher fetcher,
             WriteBuffer writeBuffer,
-            Semaphore room) {
+            Semaphore dirtyPermits) {
         this.parts = parts;
         this.io = parts.io();
         this.splitter = parts.splitter();
         this.chunks = chunks;
         this.fetcher = fetcher;
         this.writeBuffer = writeBuffer;
-        this.room = room;
+        this.dirtyPermits = dirtyPermits;
     }
 
     /** See {@link FileData#truncate}. */
@@ -162,7 +162,7 @@ final class RangeEraser {
                 }
             }
             parts.cache().give(freed);
-            room.release(cleaned);
+            dirtyPermits.release(cleaned);
             if (onTheirWay.isEmpty()) {
                 return;
             }

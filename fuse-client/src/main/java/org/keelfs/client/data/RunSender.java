@@ -68,7 +68,7 @@ final class RunSender {
 
     private final DataParts parts;
     private final ChunkIo io;
-    private final Semaphore room;
+    private final Semaphore dirtyPermits;
     private final DataStatistics statistics;
     private volatile @Nullable LatestFlush latestFlush;
 
@@ -76,10 +76,10 @@ final class RunSender {
 
     record ChunkOf(InodeId inode, long index) {}
 
-    RunSender(DataParts parts, Semaphore room, DataStatistics statistics) {
+    RunSender(DataParts parts, Semaphore dirtyPermits, DataStatistics statistics) {
         this.parts = parts;
         this.io = parts.io();
-        this.room = room;
+        this.dirtyPermits = dirtyPermits;
         this.statistics = statistics;
     }
 
@@ -305,7 +305,7 @@ final class RunSender {
             op.file.allocatedDelta += allocatedDelta;
         }
         parts.cache().give(freed);
-        room.release(cleaned);
+        dirtyPermits.release(cleaned);
         if (failure == null) {
             statistics.onStored();
             parts.dirtyLimit().onStored((long) op.count() * RunSplitter.SECTOR);

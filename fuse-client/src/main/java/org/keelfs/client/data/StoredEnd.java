@@ -10,11 +10,11 @@ final class StoredEnd {
      * The state at the start of a flush: the highest end offset of the writes so far, in bytes, and
      * the number of truncations so far.
      */
-    record Mark(long end, int truncateBarrier) {}
+    record Mark(long end, int truncationCount) {}
 
     private long written;
     private long stored;
-    private int truncateBarrier;
+    private int truncationCount;
 
     /** The highest end of the writes before the last flush that succeeded, in bytes. */
     long get() {
@@ -28,17 +28,17 @@ final class StoredEnd {
     void onTruncation(long size) {
         written = Math.min(written, size);
         stored = Math.min(stored, size);
-        truncateBarrier++;
+        truncationCount++;
     }
 
     /** Returns the mark for a flush of all dirty sectors that is about to begin. */
     Mark mark() {
-        return new Mark(written, truncateBarrier);
+        return new Mark(written, truncationCount);
     }
 
     /** Records that the flush with this mark has succeeded. */
     void onStored(Mark mark) {
-        if (mark.truncateBarrier == truncateBarrier) {
+        if (mark.truncationCount == truncationCount) {
             stored = Math.max(stored, mark.end);
         }
     }

@@ -26,7 +26,7 @@ final class WriteBuffer {
     private static final int AHEAD_SECTORS = 64;
 
     /** A writer that waits for buffer space checks at this interval whether the nodes are full. */
-    private static final long POLL_INTERVAL_NS = 250_000_000;
+    private static final long LOOKUP_AFTER_CHANGE_NS = 250_000_000;
 
     /**
      * How many runs of 1 MiB a streaming writer may be ahead of the nodes, unless their window is
@@ -70,18 +70,23 @@ final class WriteBuffer {
     private final Deadlines deadlines;
 
     /** The free space in the write buffer, with one permit for each further dirty page. */
-    private final Semaphore room;
+    private final Semaphore dirtyPermits;
 
-    private final int roomMax;
+    private final int headroomMax;
 
-    WriteBuffer(DataParts parts, Fetcher fetcher, Flusher flusher, Semaphore room, int roomMax) {
+    WriteBuffer(
+            DataParts parts,
+            Fetcher fetcher,
+            Flusher flusher,
+            Semaphore dirtyPermits,
+            int headroomMax) {
         this.cache = parts.cache();
         this.fetcher = fetcher;
         this.flusher = flusher;
         this.limit = parts.dirtyLimit();
         this.deadlines = parts.deadlines();
-        this.room = room;
-        this.roomMax = roomMax;
+        this.dirtyPermits = dirtyPermits;
+        this.headroomMax = headroomMax;
     }
 
     /**
@@ -135,7 +140,7 @@ final class WriteBuffer {
                 fetcher.fetch(file, missing, missing + 1, deadlineNs);
             }
         } finally {
-            room.release(unused);
+            dirtyPermits.release(unused);
             if (spare != null) {
                 cache.give(spare);
             }
@@ -185,7 +190,7 @@ final class WriteBuffer {
      * to wait but may not.
      */
     private boolean passReserve(FilePages file, boolean mayWait, long deadlineNs) {
-        while (room.availablePermits() < roomMax / 4) {
+        while (dirtyPermits.availablePermits() < headroomMax / 4) {
             FlushOp oldest;
             try (var _ = file.lock.hold()) {
                 if (file.flushes.isEmpty()) {
@@ -217,7 +222,7 @@ final class WriteBuffer {
     }
 
     private boolean enter(FilePages file, int sectors, boolean mayWait, long deadlineNs) {
-        if (!limit.isReached() && room.tryAcquire(sectors)) {
+        if (!limit.isReached() && dirtyPermits.tryAcquire(sectors)) {
             return true;
         }
         flusher.onPressure();
@@ -225,8 +230,8 @@ final class WriteBuffer {
             return false;
         }
         try {
-            limit.awaitRoom(flusher::onPressure);
-            if (room.tryAcquire(sectors)) {
+            limit.awaitCapacity(flusher::onPressure);
+            if (dirtyPermits.tryAcquire(sectors)) {
                 return true;
             }
             for (; ; ) {
@@ -235,8 +240,8 @@ final class WriteBuffer {
                 if (leftNs <= 0) {
                     break;
                 }
-                if (room.tryAcquire(
-                        sectors, Math.min(leftNs, POLL_INTERVAL_NS), TimeUnit.NANOSECONDS)) {
+                if (dirtyPermits.tryAcquire(
+                        sectors, Math.min(leftNs, LOOKUP_AFTER_CHANGE_NS), TimeUnit.NANOSECONDS)) {
                     return true;
                 }
             }
@@ -333,7 +338,7 @@ final class WriteBuffer {
         if (file.schedule.fullBlocks >= Flusher.EARLY_BLOCKS) {
             flusher.onFullBlocks(file);
         }
-        if (room.availablePermits() < roomMax / 2
+        if (dirtyPermits.availablePermits() < headroomMax / 2
                 || (!file.schedule.inBackground
                         && file.schedule.scatteredSectors() >= SCATTERED_SECTORS_MAX / 2)) {
             flusher.onPressure();

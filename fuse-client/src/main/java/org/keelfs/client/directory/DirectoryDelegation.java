@@ -54,7 +54,7 @@ public final class DirectoryDelegation {
      * A lookup or attribute request this soon after a change is assumed to begin the next change.
      * The change itself may have waited for a time slice.
      */
-    private static final long POLL_INTERVAL_NS = 50_000_000;
+    private static final long LOOKUP_AFTER_CHANGE_NS = 50_000_000;
 
     /**
      * A time slice with fewer changes than this is called short, because it was not worth the cost
@@ -166,9 +166,9 @@ public final class DirectoryDelegation {
         if (!names.isEnabled()) {
             return false;
         }
-        if (!names.hasRoom()) {
+        if (!names.hasCapacity()) {
             call.beforeWait(WaitRank.SERVER);
-            names.awaitRoom();
+            names.awaitCapacity();
         }
         beforeChange(call, one);
         if (!other.equals(one)) {
@@ -245,7 +245,8 @@ public final class DirectoryDelegation {
      * so a mount that takes turns with others requests WRITE here instead.
      */
     public void beforeLook(Call call, InodeId directory) {
-        if (!leases.covers(directory, LeaseMode.READ) && isDue(directory, POLL_INTERVAL_NS, true)) {
+        if (!leases.covers(directory, LeaseMode.READ)
+                && isDue(directory, LOOKUP_AFTER_CHANGE_NS, true)) {
             call.beforeWait(WaitRank.OTHER_MOUNT);
             boolean _ = takeOver(call, directory);
         }

@@ -184,7 +184,7 @@ public final class DirectoryOperations {
      * contain a removed entry, which the kernel must not cache as present.
      */
     private boolean add(InodeId directory, Listed listed, boolean plus, DirectorySink sink) {
-        if (!sink.hasRoom(listed.name())) {
+        if (!sink.hasCapacity(listed.name())) {
             // Check for space first, because after knownEntry a recall waits for the kernel to get
             // the attributes.
             return false;

@@ -76,7 +76,7 @@ public final class FileState implements AutoCloseable {
     /** Access time that the server does not know yet, or 0. Used without the WRITE lease too. */
     private volatile long atimeNs;
 
-    private volatile boolean atimeUnsent;
+    private volatile boolean isAtimePending;
 
     /**
      * @param states the table that holds this state
@@ -248,7 +248,7 @@ public final class FileState implements AutoCloseable {
     /** The file was read. The server learns this later. */
     void onAccess(long nowNs) {
         atimeNs = nowNs;
-        atimeUnsent = true;
+        isAtimePending = true;
     }
 
     /**
@@ -257,12 +257,12 @@ public final class FileState implements AutoCloseable {
      */
     public void dropAccess() {
         atimeNs = 0;
-        atimeUnsent = false;
+        isAtimePending = false;
     }
 
     /** The access time that the server does not know, or 0. */
-    long unsentAccessNs() {
-        return atimeUnsent ? atimeNs : 0;
+    long pendingAccessNs() {
+        return isAtimePending ? atimeNs : 0;
     }
 
     /** Records that the server has this access time. A later one remains pending. */
@@ -274,26 +274,26 @@ public final class FileState implements AutoCloseable {
 
     // ---- sending ----
 
-    public boolean hasUnsent() {
+    public boolean hasPendingChanges() {
         OwnedFile file = owned;
-        return atimeUnsent || (file != null && file.hasUnsent());
+        return isAtimePending || (file != null && file.hasPendingChanges());
     }
 
     /**
      * Returns whether there is a pending size above this one, which the server does not know yet.
      */
-    boolean hasUnsentSizeAbove(long bytes) {
+    boolean hasPendingSizeAbove(long bytes) {
         OwnedFile file = owned;
-        return file != null && file.hasUnsentSizeAbove(bytes);
+        return file != null && file.hasPendingSizeAbove(bytes);
     }
 
     /**
      * Returns whether applications have made changes to the file that the server does not know yet.
      * Any thread may call this.
      */
-    public boolean hasUnsentChange() {
+    public boolean hasPendingModification() {
         OwnedFile file = owned;
-        return file != null && file.hasUnsentChange();
+        return file != null && file.hasPendingModification();
     }
 
     /** Returns whether a batch with this inode's size and times is in flight to the server. */
@@ -327,21 +327,21 @@ public final class FileState implements AutoCloseable {
     }
 
     /** See {@link OwnedFile#take}. */
-    Unsent takeUnsent(long sizeMax) {
+    PendingAttributes takePending(long sizeMax) {
         OwnedFile file = owned;
-        Unsent taken = file == null ? Unsent.NOTHING : file.take(sizeMax);
-        taken = atimeUnsent ? taken.withAccess(atimeNs) : taken;
-        atimeUnsent = false;
+        PendingAttributes taken = file == null ? PendingAttributes.NOTHING : file.take(sizeMax);
+        taken = isAtimePending ? taken.withAccess(atimeNs) : taken;
+        isAtimePending = false;
         return taken;
     }
 
     /** Puts back changes that could not be sent. */
-    public void putBack(Unsent taken) {
+    public void putBack(PendingAttributes taken) {
         OwnedFile file = owned;
         if (file != null) {
             file.putBack(taken);
         }
-        atimeUnsent = atimeUnsent || taken.atimeNs() != 0;
+        isAtimePending = isAtimePending || taken.atimeNs() != 0;
     }
 
     /**
@@ -352,7 +352,7 @@ public final class FileState implements AutoCloseable {
         if (file != null) {
             file.arrived();
         }
-        if (!atimeUnsent) {
+        if (!isAtimePending) {
             atimeNs = 0;
         }
     }
@@ -364,8 +364,9 @@ public final class FileState implements AutoCloseable {
      *     before this call
      */
     Attributes overlay(Attributes known, long unreportedSectors) {
-        long unsent = atimeNs;
-        long atime = unsent == 0 ? known.atimeNs() : Math.max(unsent, known.atimeNs());
+        long pendingChanges = atimeNs;
+        long atime =
+                pendingChanges == 0 ? known.atimeNs() : Math.max(pendingChanges, known.atimeNs());
         OwnedFile file = owned;
         return file == null
                 ? known.withTimes(atime, known.mtimeNs(), known.ctimeNs())
@@ -384,7 +385,7 @@ public final class FileState implements AutoCloseable {
                 && !handles.isPinned()
                 && !handles.isUnpinning()
                 && sending == null
-                && !hasUnsent()
+                && !hasPendingChanges()
                 && (!errors.hasUnreported() || handles.isGone());
     }
 }

@@ -93,7 +93,8 @@ public final class InodeReader {
      * @param mask the permissions required, as in access(2)
      */
     public boolean isKnownRefused(Call call, InodeId inode, int mask) {
-        CachedInode known = namespace.session().rights().isLimited() ? cached(inode) : null;
+        CachedInode known =
+                namespace.session().privileges().isUnprivileged() ? cached(inode) : null;
         if (known == null) {
             return false;
         }
@@ -213,7 +214,7 @@ public final class InodeReader {
         if (state.handles.isOpenForWriting()) {
             // A file without stored sectors reports one sector as soon as a page may be dirty.
             if (!state.pages.mayExist()
-                    || state.pages.areWrittenPast()
+                    || state.pages.hasDirectWriters()
                     || state.pages.wereWrittenBack
                     || file.allocatedSectors() <= 1) {
                 return true;

@@ -34,10 +34,10 @@ public final class OwnedFile {
     /**
      * Changes that have yet to be sent. A size or mtime in this value stands for the current one.
      */
-    private volatile Unsent unsent = Unsent.NOTHING;
+    private volatile PendingAttributes pendingChanges = PendingAttributes.NOTHING;
 
     /** Changes that are in flight to the server and not yet reflected in its attributes. */
-    private volatile Unsent underWay = Unsent.NOTHING;
+    private volatile PendingAttributes underWay = PendingAttributes.NOTHING;
 
     OwnedFile(Attributes attributes, long trimBound, boolean isMadeHere) {
         this.size = attributes.size();
@@ -75,13 +75,13 @@ public final class OwnedFile {
             size = end;
         }
         mtimeNs = nowNs;
-        unsent =
-                new Unsent(
-                        grows ? end : unsent.size(),
+        pendingChanges =
+                new PendingAttributes(
+                        grows ? end : pendingChanges.size(),
                         nowNs,
                         0,
-                        unsent.allocatedDelta(),
-                        unsent.killSuidGid() || killSuidGid);
+                        pendingChanges.allocatedDelta(),
+                        pendingChanges.killSuidGid() || killSuidGid);
     }
 
     /** The server has truncated or extended the file. The server drops whole chunks only. */
@@ -93,7 +93,9 @@ public final class OwnedFile {
         }
         size = newSize;
         mtimeNs = newMtimeNs;
-        unsent = new Unsent(0, 0, 0, unsent.allocatedDelta(), unsent.killSuidGid());
+        pendingChanges =
+                new PendingAttributes(
+                        0, 0, 0, pendingChanges.allocatedDelta(), pendingChanges.killSuidGid());
     }
 
     /**
@@ -116,60 +118,66 @@ public final class OwnedFile {
      */
     public void onTimesSet(long newMtimeNs) {
         mtimeNs = newMtimeNs;
-        unsent = new Unsent(unsent.size(), 0, 0, unsent.allocatedDelta(), unsent.killSuidGid());
+        pendingChanges =
+                new PendingAttributes(
+                        pendingChanges.size(),
+                        0,
+                        0,
+                        pendingChanges.allocatedDelta(),
+                        pendingChanges.killSuidGid());
     }
 
     /** The nodes hold {@code delta} more sectors. */
     public void addAllocated(long delta) {
         long before = sectors;
-        countUnsent(delta);
+        countPending(delta);
         sectors = before + delta;
     }
 
     /** Limits the sectors to {@code sectorsMax}. The server has counted {@code knownSectors}. */
     public void limitAllocated(long knownSectors, long sectorsMax) {
-        countUnsent(-Math.max(0, knownSectors + unsent.allocatedDelta() - sectorsMax));
-        sectors = knownSectors + unsent.allocatedDelta();
+        countPending(-Math.max(0, knownSectors + pendingChanges.allocatedDelta() - sectorsMax));
+        sectors = knownSectors + pendingChanges.allocatedDelta();
     }
 
-    private void countUnsent(long delta) {
-        unsent =
-                new Unsent(
-                        unsent.size(),
-                        unsent.mtimeNs(),
+    private void countPending(long delta) {
+        pendingChanges =
+                new PendingAttributes(
+                        pendingChanges.size(),
+                        pendingChanges.mtimeNs(),
                         0,
-                        unsent.allocatedDelta() + delta,
-                        unsent.killSuidGid());
+                        pendingChanges.allocatedDelta() + delta,
+                        pendingChanges.killSuidGid());
     }
 
-    public boolean hasUnsent() {
-        return !unsent.equals(Unsent.NOTHING);
+    public boolean hasPendingChanges() {
+        return !pendingChanges.equals(PendingAttributes.NOTHING);
     }
 
     /** Returns whether a modification is pending or in flight. May be called from any thread. */
-    boolean hasUnsentChange() {
-        return unsent.isChange() || underWay.isChange();
+    boolean hasPendingModification() {
+        return pendingChanges.isChange() || underWay.isChange();
     }
 
     /**
      * Returns whether fdatasync(2) must send the size or the sector count. Without them the data
      * would not be found after a crash, because a file without sectors looks like a hole.
      */
-    public boolean hasUnsentExtent() {
-        return unsent.size() != 0 || unsent.allocatedDelta() != 0;
+    public boolean hasPendingExtent() {
+        return pendingChanges.size() != 0 || pendingChanges.allocatedDelta() != 0;
     }
 
-    public boolean hasUnsentKill() {
-        return unsent.killSuidGid();
+    public boolean hasPendingKill() {
+        return pendingChanges.killSuidGid();
     }
 
     /**
      * Returns whether a change of size or mode, as opposed to times and the sector count, is
      * pending or in flight. May be called from any thread.
      */
-    public boolean hasUnsentSizeOrMode() {
-        Unsent left = unsent;
-        Unsent sent = underWay;
+    public boolean hasPendingSizeOrMode() {
+        PendingAttributes left = pendingChanges;
+        PendingAttributes sent = underWay;
         return left.size() != 0 || left.killSuidGid() || sent.size() != 0 || sent.killSuidGid();
     }
 
@@ -179,17 +187,20 @@ public final class OwnedFile {
      * @param sizeMax largest size to send, in bytes; a larger size is capped at this value and
      *     remains pending
      */
-    Unsent take(long sizeMax) {
-        Unsent all = unsent;
-        Unsent taken = all.withSizeAtMost(sizeMax);
+    PendingAttributes take(long sizeMax) {
+        PendingAttributes all = pendingChanges;
+        PendingAttributes taken = all.withSizeAtMost(sizeMax);
         underWay = taken;
-        unsent = all.size() > sizeMax ? new Unsent(all.size(), 0, 0, 0, false) : Unsent.NOTHING;
+        pendingChanges =
+                all.size() > sizeMax
+                        ? new PendingAttributes(all.size(), 0, 0, 0, false)
+                        : PendingAttributes.NOTHING;
         return taken;
     }
 
     /** Returns whether a size above {@code bytes} has yet to be sent to the server. */
-    boolean hasUnsentSizeAbove(long bytes) {
-        return unsent.size() > bytes;
+    boolean hasPendingSizeAbove(long bytes) {
+        return pendingChanges.size() > bytes;
     }
 
     /**
@@ -197,29 +208,29 @@ public final class OwnedFile {
      * that the server never receives a size that covers the discarded bytes.
      */
     public void onDropped(long storedSize) {
-        if (hasUnsentSizeAbove(storedSize)) {
+        if (hasPendingSizeAbove(storedSize)) {
             mayHold(size);
             size = storedSize;
-            unsent = unsent.withSizeAtMost(storedSize);
+            pendingChanges = pendingChanges.withSizeAtMost(storedSize);
         }
     }
 
     /** Takes only the change of setuid and setgid, which must be sent before a chmod. */
-    public Unsent takeKill() {
-        unsent = unsent.withoutKill();
-        underWay = new Unsent(0, 0, 0, 0, true);
+    public PendingAttributes takeKill() {
+        pendingChanges = pendingChanges.withoutKill();
+        underWay = new PendingAttributes(0, 0, 0, 0, true);
         return underWay;
     }
 
     /** Puts back changes that could not be sent. */
-    void putBack(Unsent taken) {
-        unsent =
-                new Unsent(
-                        taken.size() != 0 || unsent.size() != 0 ? size : 0,
-                        taken.mtimeNs() != 0 || unsent.mtimeNs() != 0 ? mtimeNs : 0,
+    void putBack(PendingAttributes taken) {
+        pendingChanges =
+                new PendingAttributes(
+                        taken.size() != 0 || pendingChanges.size() != 0 ? size : 0,
+                        taken.mtimeNs() != 0 || pendingChanges.mtimeNs() != 0 ? mtimeNs : 0,
                         0,
-                        unsent.allocatedDelta() + taken.allocatedDelta(),
-                        unsent.killSuidGid() || taken.killSuidGid());
+                        pendingChanges.allocatedDelta() + taken.allocatedDelta(),
+                        pendingChanges.killSuidGid() || taken.killSuidGid());
     }
 
     /**
@@ -227,7 +238,7 @@ public final class OwnedFile {
      * back.
      */
     void arrived() {
-        underWay = Unsent.NOTHING;
+        underWay = PendingAttributes.NOTHING;
     }
 
     /**
@@ -240,12 +251,12 @@ public final class OwnedFile {
      */
     Attributes overlay(
             Attributes known, long atimeNs, long unreportedSectors, boolean mayHaveDirtyPages) {
-        Unsent sentNow = underWay;
-        Unsent left = unsent;
+        PendingAttributes sentNow = underWay;
+        PendingAttributes left = pendingChanges;
         long mtime = Math.max(left.mtimeNs(), sentNow.mtimeNs());
         boolean kills = left.killSuidGid() || sentNow.killSuidGid();
         Attributes seen =
-                known.withRights(
+                known.withPrivileges(
                                 kills ? withoutSuidGid(known.mode()) : known.mode(),
                                 known.uid(),
                                 known.gid())

@@ -54,7 +54,7 @@ public final class WriteBacks {
      */
     private static final int ACCESS_CALLS = 5;
 
-    private final ConcurrentHashMap.KeySetView<InodeId, Boolean> unsent =
+    private final ConcurrentHashMap.KeySetView<InodeId, Boolean> pendingChanges =
             ConcurrentHashMap.newKeySet();
     private final ConcurrentHashMap.KeySetView<InodeId, Boolean> accessed =
             ConcurrentHashMap.newKeySet();
@@ -74,7 +74,7 @@ public final class WriteBacks {
 
     /** Schedules the changes of this inode for background write-back. */
     public void note(InodeId inode) {
-        unsent.add(inode);
+        pendingChanges.add(inode);
     }
 
     /** Records that this inode was read, so that its access time is sent later. */
@@ -129,7 +129,7 @@ public final class WriteBacks {
         if (!markIfGone(inode, refusal)) {
             return false;
         }
-        unsent.remove(inode);
+        pendingChanges.remove(inode);
         pins.forgetGone(inode);
         return true;
     }
@@ -139,13 +139,13 @@ public final class WriteBacks {
      * second.
      */
     public void sendSettled() {
-        unsent.forEach(inode -> dropIfGone(inode, data.failure(inode)));
+        pendingChanges.forEach(inode -> dropIfGone(inode, data.failure(inode)));
         sendStored();
         List<InodeId> read =
                 calls.incrementAndGet() % ACCESS_CALLS == 0 ? List.copyOf(accessed) : List.of();
         read.forEach(accessed::remove);
-        unsent.addAll(read);
-        send(unsent.stream().filter(inode -> !data.isDirty(inode)).toList());
+        pendingChanges.addAll(read);
+        send(pendingChanges.stream().filter(inode -> !data.isDirty(inode)).toList());
         read.stream().gather(Gatherers.windowFixed(BATCH_MAX)).forEach(this::sendAccess);
     }
 
@@ -162,7 +162,7 @@ public final class WriteBacks {
             for (InodeId inode : inodes) {
                 if (states.ifPresent(inode) instanceof FileState state
                         && state.ownedOrNull() == null
-                        && state.hasUnsent()) {
+                        && state.hasPendingChanges()) {
                     queueOrAddAccess(inode, times, done);
                 }
             }
@@ -183,16 +183,18 @@ public final class WriteBacks {
         try (FileState state = access.tryLock(inode)) {
             if (state == null || state.ownedOrNull() != null || accessUnderWay.containsKey(inode)) {
                 accessed.add(inode);
-            } else if (state.hasUnsent() && !state.isSending() && !tryQueue(state, 0)) {
+            } else if (state.hasPendingChanges() && !state.isSending() && !tryQueue(state, 0)) {
                 accessUnderWay.put(inode, done);
-                times.put(inode, state.unsentAccessNs());
+                times.put(inode, state.pendingAccessNs());
             }
         }
     }
 
     private void submitAccess(Map<InodeId, Long> times) {
         List<IssuedCommand> commands = new ArrayList<>();
-        times.forEach((inode, ns) -> commands.add(command(inode, Unsent.NOTHING.withAccess(ns))));
+        times.forEach(
+                (inode, ns) ->
+                        commands.add(command(inode, PendingAttributes.NOTHING.withAccess(ns))));
         try (NamespaceWriter.PendingChange _ = writer.change(times.keySet())) {
             var _ = writer.submit(Job.NONE, commands, _ -> {});
         }
@@ -223,7 +225,7 @@ public final class WriteBacks {
      * The changes of one file in a batch, and the future through which its state gets the outcome.
      */
     private record SentFile(
-            InodeId inode, Unsent value, CompletableFuture<Consumer<FileState>> ended) {}
+            InodeId inode, PendingAttributes value, CompletableFuture<Consumer<FileState>> ended) {}
 
     /**
      * Sends the changes of one batch of files. Another thread may wait for this batch while it
@@ -252,19 +254,21 @@ public final class WriteBacks {
     }
 
     private void queueOrAdd(InodeId inode, List<SentFile> sent) {
-        unsent.remove(inode);
+        pendingChanges.remove(inode);
         try (FileState state = access.tryLock(inode)) {
             if (state == null) {
-                unsent.add(inode);
-            } else if (state.ownedOrNull() != null && state.hasUnsent() && !state.isSending()) {
+                pendingChanges.add(inode);
+            } else if (state.ownedOrNull() != null
+                    && state.hasPendingChanges()
+                    && !state.isSending()) {
                 long sizeMax = data.storedSize(inode);
-                if (state.hasUnsentSizeAbove(sizeMax)) {
-                    unsent.add(inode);
+                if (state.hasPendingSizeAbove(sizeMax)) {
+                    pendingChanges.add(inode);
                 }
                 if (!tryQueue(state, sizeMax)) {
                     sent.add(
                             new SentFile(
-                                    inode, state.takeUnsent(sizeMax), new CompletableFuture<>()));
+                                    inode, state.takePending(sizeMax), new CompletableFuture<>()));
                     state.onSending(sent.getLast().ended);
                 }
             }
@@ -278,7 +282,7 @@ public final class WriteBacks {
      * @param sizeMax see {@link OwnedFile#take}
      */
     private boolean tryQueue(FileState state, long sizeMax) {
-        Unsent taken = state.takeUnsent(sizeMax);
+        PendingAttributes taken = state.takePending(sizeMax);
         List<IssuedCommand> commands = List.of(command(state.inode, taken));
         boolean sent = false;
         try {
@@ -307,7 +311,7 @@ public final class WriteBacks {
         }
     }
 
-    private static void finish(FileState state, Unsent value, @Nullable Errno refused) {
+    private static void finish(FileState state, PendingAttributes value, @Nullable Errno refused) {
         if (refused != null
                 && refused != Errno.ESTALE
                 && state.ownedOrNull() != null
@@ -317,17 +321,17 @@ public final class WriteBacks {
         }
     }
 
-    private void putBack(FileState state, Unsent value) {
+    private void putBack(FileState state, PendingAttributes value) {
         if (state.ownedOrNull() != null) {
             state.putBack(value);
-            unsent.add(state.inode);
+            pendingChanges.add(state.inode);
         } else if (value.isChange() && !state.handles.isGone()) {
             state.errors.add(Errno.EIO); // The change is lost with its lease.
         }
     }
 
     /** The command that sends these changes. */
-    public IssuedCommand command(InodeId inode, Unsent value) {
+    public IssuedCommand command(InodeId inode, PendingAttributes value) {
         return writer.issue(
                 Caller.ROOT,
                 new WriteBackCommand(
@@ -376,7 +380,7 @@ public final class WriteBacks {
      * this.
      */
     public void sendLocked(FileState state) {
-        if (state.hasUnsentSizeAbove(data.storedSize(state.inode))) {
+        if (state.hasPendingSizeAbove(data.storedSize(state.inode))) {
             data.flush(state.inode);
         }
         sendAsItIs(state);
@@ -390,7 +394,7 @@ public final class WriteBacks {
     public void sendBeforeResize(FileState state, long newSize) {
         long stored = data.storedSize(state.inode);
         if (newSize > stored
-                && (state.hasUnsentSizeAbove(stored) || newSize > state.owned().size())) {
+                && (state.hasPendingSizeAbove(stored) || newSize > state.owned().size())) {
             data.flush(state.inode);
         }
         sendAsItIs(state);
@@ -413,7 +417,7 @@ public final class WriteBacks {
         }
         sendBeforeResize(state, size);
         FsException.require(file.equals(state.ownedOrNull()), Errno.EIO, "the lease was lost");
-        IssuedCommand grow = command(state.inode, new Unsent(size, nowNs, 0, 0, false));
+        IssuedCommand grow = command(state.inode, new PendingAttributes(size, nowNs, 0, 0, false));
         var answered = new AtomicReference<@Nullable Errno>();
         try (NamespaceWriter.PendingChange _ = writer.change(List.of(state.inode))) {
             Consumer<Errno> early =
@@ -422,7 +426,8 @@ public final class WriteBacks {
                         Call.answerEarly(errno);
                     };
             var _ =
-                    writer.submitToTheEnd(call.job(), List.of(grow.checkingQuota(true)), early)
+                    writer.submitUninterruptibly(
+                                    call.job(), List.of(grow.checkingQuota(true)), early)
                             .getFirst()
                             .orThrow();
             file.onWrite(size, nowNs, false);
@@ -437,7 +442,7 @@ public final class WriteBacks {
         state.awaitSent();
         if (!tryQueueAll(state)) {
             try (NamespaceWriter.PendingChange _ = writer.change(List.of(state.inode))) {
-                tell(state, state.takeUnsent(Long.MAX_VALUE));
+                tell(state, state.takePending(Long.MAX_VALUE));
             } finally {
                 state.arrived();
             }
@@ -453,7 +458,7 @@ public final class WriteBacks {
             return true;
         }
         data.tellAllocatedDelta(state.inode, state::addAllocated);
-        return !state.hasUnsent() || tryQueue(state, Long.MAX_VALUE);
+        return !state.hasPendingChanges() || tryQueue(state, Long.MAX_VALUE);
     }
 
     /**
@@ -486,10 +491,11 @@ public final class WriteBacks {
     public boolean isIncomplete(InodeId inode) {
         FileState state = states.ifPresent(inode);
         return data.isDirty(inode)
-                || (state != null && (state.hasUnsentChange() || state.errors.hasUnreported()));
+                || (state != null
+                        && (state.hasPendingModification() || state.errors.hasUnreported()));
     }
 
-    private void tell(FileState state, Unsent taken) {
+    private void tell(FileState state, PendingAttributes taken) {
         CommandOutcome outcome;
         try {
             outcome = writer.submit(List.of(command(state.inode, taken))).getFirst();

@@ -42,7 +42,7 @@ public final class KernelAttributes {
             return new KernelView(() -> false, null);
         }
 
-        boolean hasRightsOf(Attributes now) {
+        boolean hasPermissionsOf(Attributes now) {
             return verified != null
                     && verified.mode() == now.mode()
                     && verified.uid() == now.uid()
@@ -151,7 +151,7 @@ public final class KernelAttributes {
         known = view.get();
         boolean isCurrent = known.isUnchanged.getAsBoolean();
         boolean mustKeepPages = showsAppend && isGrowingBesideReaders();
-        if (mustKeepPages && isCurrent && known.hasRightsOf(now)) {
+        if (mustKeepPages && isCurrent && known.hasPermissionsOf(now)) {
             boolean _ = kernel.invalidateAttributes(now.inode());
         } else if (mayRefresh && (mustKeepPages || !isCurrent)) {
             // The first refresh may have timed out while another mount kept the lease.
@@ -160,7 +160,7 @@ public final class KernelAttributes {
             if (kernel.refreshAttributes(call.pid())) {
                 // A direct append in progress may still add its bytes to the kernel's old size.
                 view.compareAndSet(
-                        known, new KernelView(isUnchanged, pages.areWrittenPast() ? null : now));
+                        known, new KernelView(isUnchanged, pages.hasDirectWriters() ? null : now));
             }
         }
         return now;
@@ -185,6 +185,6 @@ public final class KernelAttributes {
         return append != null
                 && System.nanoTime() - append.atNs < GROWING_NS
                 && pages.haveSeveralHandles()
-                && !pages.areWrittenPast();
+                && !pages.hasDirectWriters();
     }
 }

@@ -107,7 +107,7 @@ public final class KernelPages {
      * before an application copies it, and the application would see zeros in place of the new
      * bytes (filemap_read in mm/filemap.c).
      */
-    public boolean areWrittenPast() {
+    public boolean hasDirectWriters() {
         return directWriters > 0;
     }
 

@@ -9,11 +9,11 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.lock.LockedInode.Waiter;
 import org.keelfs.client.meta.MetadataSession;
-import org.keelfs.lock.LockAnswer;
-import org.keelfs.lock.LockAnswer.Status;
 import org.keelfs.lock.LockKind;
 import org.keelfs.lock.LockOp;
 import org.keelfs.lock.LockOwner;
+import org.keelfs.lock.LockResult;
+import org.keelfs.lock.LockResult.Status;
 import org.keelfs.lock.LockTableConfig;
 import org.keelfs.lock.RangeLock;
 import org.keelfs.model.InodeId;
@@ -89,7 +89,7 @@ public final class FileLocks {
      * @throws FsException EAGAIN when another lock conflicts with this one, and the call must not
      *     wait
      */
-    public boolean tryLock(LockWant want) {
+    public boolean tryLock(RequestedLock want) {
         check(want.handle());
         LockedInode s = inodes.find(want.inode());
         if (inodes.rangeCount() >= ALL_RANGES_MAX && (s == null || !holds(s, want))) {
@@ -109,14 +109,14 @@ public final class FileLocks {
         }
     }
 
-    private boolean holds(LockedInode s, LockWant want) {
+    private boolean holds(LockedInode s, RequestedLock want) {
         synchronized (s) {
             return s.own.holds(want.lock(calls.sessionId(), host));
         }
     }
 
     /** Returns false when the call has to wait or to ask the server. The inode's lock is held. */
-    private static boolean tryLockHere(LockedInode s, LockWant want, RangeLock wanted) {
+    private static boolean tryLockHere(LockedInode s, RequestedLock want, RangeLock wanted) {
         if (s.forgotten) {
             return false;
         }
@@ -150,7 +150,7 @@ public final class FileLocks {
      * @throws FsException EAGAIN when another lock conflicts with this one, and the call must not
      *     wait; EDEADLK, EINTR, ENOLCK
      */
-    public void lock(LockWant want) {
+    public void lock(RequestedLock want) {
         var _ = ask(want, false);
     }
 
@@ -158,12 +158,12 @@ public final class FileLocks {
      * Returns a lock that conflicts with the requested one, or null. Its owner and process id are 0
      * when they have no meaning on this host. May wait.
      */
-    public @Nullable RangeLock conflict(LockWant want) {
+    public @Nullable RangeLock conflict(RequestedLock want) {
         check(want.handle());
         return ask(want, true).conflict;
     }
 
-    private Waiter ask(LockWant want, boolean tests) {
+    private Waiter ask(RequestedLock want, boolean tests) {
         long deadlineNs = deadlines.next();
         Waiter waiter = inodes.enter(want, tests);
         try {
@@ -223,7 +223,7 @@ public final class FileLocks {
                     waiter.tests
                             ? new LockOp.Test(wanted)
                             : new LockOp.Lock(wanted, waiter.want.waits(), waiter.number);
-            LockAnswer answer = calls.request(s, op);
+            LockResult answer = calls.request(s, op);
             return answer == null ? Step.AGAIN : step(wanted, waiter, answer);
         } catch (FsException e) {
             boolean keepsWaiting = waiter.sequence != 0 && e.errno() == Errno.EIO;
@@ -262,7 +262,7 @@ public final class FileLocks {
         }
     }
 
-    private Step step(RangeLock wanted, Waiter waiter, LockAnswer answer) {
+    private Step step(RangeLock wanted, Waiter waiter, LockResult answer) {
         LockedInode s = waiter.inode;
         synchronized (s) {
             if (waiter.tests && answer.status() != Status.RECALLING) {
@@ -358,7 +358,7 @@ public final class FileLocks {
      * Tries to release a range locally. Returns false if the server must be told, in which case the
      * caller calls {@link #unlock}.
      */
-    public boolean tryUnlock(LockWant range) {
+    public boolean tryUnlock(RequestedLock range) {
         LockedInode s = inodes.find(range.inode());
         if (s == null) {
             return true;
@@ -394,7 +394,7 @@ public final class FileLocks {
     }
 
     /** Releases the owner's locks in a range. Waits for the server. */
-    public void unlock(LockWant range) {
+    public void unlock(RequestedLock range) {
         LockedInode s = inodes.locked(range.inode());
         try {
             calls.finish(s);
@@ -417,7 +417,7 @@ public final class FileLocks {
             return true;
         }
         synchronized (s) {
-            LockOwner who = LockWant.owner(calls.sessionId(), LockKind.POSIX, owner);
+            LockOwner who = RequestedLock.owner(calls.sessionId(), LockKind.POSIX, owner);
             s.giveUp(who);
             grantReleased(s);
             return !s.isGivingUp(who);
@@ -456,7 +456,7 @@ public final class FileLocks {
             synchronized (s) {
                 s.release(handle).forEach(s::giveUp);
                 grantReleased(s);
-                if (!s.unsentOps.isEmpty()) {
+                if (!s.pendingOps.isEmpty()) {
                     calls.finishLater(s);
                 }
             }

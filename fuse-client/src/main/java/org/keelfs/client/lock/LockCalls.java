@@ -10,10 +10,10 @@ import org.keelfs.base.FsException;
 import org.keelfs.client.lock.LockedInode.Sent;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.meta.RestartedServer;
-import org.keelfs.lock.LockAnswer;
-import org.keelfs.lock.LockAnswer.Status;
 import org.keelfs.lock.LockKind;
 import org.keelfs.lock.LockOp;
+import org.keelfs.lock.LockResult;
+import org.keelfs.lock.LockResult.Status;
 import org.keelfs.lock.RangeLock;
 import org.keelfs.model.InodeId;
 import org.keelfs.rpc.Rpcs;
@@ -79,7 +79,7 @@ final class LockCalls {
      * @return null if the session was lost in the meantime, or the lock belongs to an older session
      * @throws FsException EIO or EINTR, in which case the request is completed and undone later
      */
-    @Nullable LockAnswer request(LockedInode s, LockOp op) {
+    @Nullable LockResult request(LockedInode s, LockOp op) {
         finish(s);
         Sent sent = begin(s, op);
         try {
@@ -99,7 +99,7 @@ final class LockCalls {
             sent.sequence = sequence.incrementAndGet();
             s.lastSequence = sent.sequence;
             s.sent = sent;
-            boolean _ = s.unsentOps.remove(op);
+            boolean _ = s.pendingOps.remove(op);
             if (op instanceof LockOp.Unlock unlock) {
                 // From now on no application may rely on this lock.
                 s.own.remove(unlock.range());
@@ -116,7 +116,7 @@ final class LockCalls {
         return op.range().owner().session().value();
     }
 
-    private @Nullable LockAnswer send(LockedInode s, Sent sent) {
+    private @Nullable LockResult send(LockedInode s, Sent sent) {
         barrier.await(s);
         while (true) {
             // When the session is lost, this waits until there is a new one.
@@ -126,7 +126,7 @@ final class LockCalls {
                     s.sent = s.sent == sent ? null : s.sent;
                     return null;
                 }
-                LockAnswer answer = reply == null ? null : LockCodec.decode(reply);
+                LockResult answer = reply == null ? null : LockCodec.decode(reply);
                 if (reply != null
                         && answer != null
                         && answer.status() != Status.STALE
@@ -154,7 +154,7 @@ final class LockCalls {
     }
 
     /** Applies the server's reply to the state of this mount. */
-    private static void note(LockedInode s, LockOp op, LockAnswer answer) {
+    private static void note(LockedInode s, LockOp op, LockResult answer) {
         boolean done = answer.status() == Status.DONE;
         switch (op) {
             case LockOp.Lock lock -> {
@@ -184,7 +184,7 @@ final class LockCalls {
      *
      * @param onlyShared whether no job relies on an exclusive lock of this inode
      */
-    @Nullable LockAnswer reclaim(
+    @Nullable LockResult reclaim(
             LockedInode s, LockOp.Reclaim op, boolean onlyShared, RestartedServer server) {
         LockRequest.Builder request =
                 LockRequest.newBuilder()
@@ -202,7 +202,7 @@ final class LockCalls {
 
     /** Queues an operation for the server without waiting for it. The caller has the lock. */
     void sendLater(LockedInode s, LockOp op) {
-        s.unsentOps.add(op);
+        s.pendingOps.add(op);
         finishLater(s);
     }
 
@@ -230,7 +230,7 @@ final class LockCalls {
     void finish(LockedInode s) {
         Sent left;
         while ((left = nextOpen(s)) != null) {
-            LockAnswer answer = send(s, left);
+            LockResult answer = send(s, left);
             if (answer != null) {
                 undo(s, left, answer);
             }
@@ -241,22 +241,22 @@ final class LockCalls {
         synchronized (s) {
             if (s.sent == null && s.delegated) {
                 // The last reply delegated the locks, so no call waits at the server any more.
-                s.unsentOps.removeIf(LockOp.Cancel.class::isInstance);
-                s.unsentOps.forEach(op -> note(s, op, new LockAnswer(Status.DONE, null, true)));
-                s.unsentOps.clear();
+                s.pendingOps.removeIf(LockOp.Cancel.class::isInstance);
+                s.pendingOps.forEach(op -> note(s, op, new LockResult(Status.DONE, null, true)));
+                s.pendingOps.clear();
             }
-            LockOp unsent = s.unsentOps.peek();
-            return s.sent != null || unsent == null ? s.sent : begin(s, unsent);
+            LockOp pendingChanges = s.pendingOps.peek();
+            return s.sent != null || pendingChanges == null ? s.sent : begin(s, pendingChanges);
         }
     }
 
     /** Undoes an abandoned request. */
-    private static void undo(LockedInode s, Sent left, LockAnswer answer) {
+    private static void undo(LockedInode s, Sent left, LockResult answer) {
         boolean done = answer.status() == Status.DONE;
         synchronized (s) {
             switch (left.op) {
                 case LockOp.Lock lock when answer.status() == Status.WAITING ->
-                        s.unsentOps.add(new LockOp.Cancel(lock.range(), lock.waiter()));
+                        s.pendingOps.add(new LockOp.Cancel(lock.range(), lock.waiter()));
                 case LockOp.Lock lock when done -> giveUp(s, lock.range(), left.before);
                 case LockOp.Cancel cancel when done -> giveUp(s, cancel.range(), left.before);
                 default -> {}
@@ -272,10 +272,10 @@ final class LockCalls {
         if (got.owner().kind() == LockKind.POSIX) {
             for (RangeLock held : before) {
                 if (held.start() > from) {
-                    s.unsentOps.add(new LockOp.Unlock(got.owner(), from, held.start() - 1));
+                    s.pendingOps.add(new LockOp.Unlock(got.owner(), from, held.start() - 1));
                 }
                 if (!held.exclusive() && got.exclusive()) {
-                    s.unsentOps.add(new LockOp.Lock(held, false, 0));
+                    s.pendingOps.add(new LockOp.Lock(held, false, 0));
                 }
                 if (held.end() == RangeLock.END_MAX) {
                     return;
@@ -284,7 +284,7 @@ final class LockCalls {
             }
         }
         if (from <= got.end()) {
-            s.unsentOps.add(new LockOp.Unlock(got.owner(), from, got.end()));
+            s.pendingOps.add(new LockOp.Unlock(got.owner(), from, got.end()));
         }
     }
 

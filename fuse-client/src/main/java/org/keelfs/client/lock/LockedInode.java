@@ -49,7 +49,7 @@ final class LockedInode {
     static final class Waiter {
         final LockedInode inode;
         final long number;
-        final LockWant want;
+        final RequestedLock want;
         final boolean tests;
 
         /** The result of a test: the conflicting lock, if any. */
@@ -62,7 +62,7 @@ final class LockedInode {
 
         boolean mustAskAgain;
 
-        Waiter(LockedInode inode, long number, LockWant want, boolean tests) {
+        Waiter(LockedInode inode, long number, RequestedLock want, boolean tests) {
             this.inode = inode;
             this.number = number;
             this.want = want;
@@ -94,7 +94,7 @@ final class LockedInode {
     @Nullable Sent sent;
 
     /** Operations that the server must get before any other request. */
-    final ArrayDeque<LockOp> unsentOps = new ArrayDeque<>();
+    final ArrayDeque<LockOp> pendingOps = new ArrayDeque<>();
 
     final Map<Long, Waiter> waiters = new LinkedHashMap<>();
 
@@ -132,12 +132,12 @@ final class LockedInode {
                 && own.isIdle()
                 && waiters.isEmpty()
                 && sent == null
-                && unsentOps.isEmpty()
+                && pendingOps.isEmpty()
                 && holders.released().isEmpty();
     }
 
     /** Records that an application has been granted a lock. */
-    void got(LockWant want, RangeLock lock) {
+    void got(RequestedLock want, RangeLock lock) {
         holders.onGranted(lock.owner(), want.job(), lock.exclusive());
         own.put(lock);
         byHandle.computeIfAbsent(want.handle(), _ -> new LinkedHashSet<>()).add(lock.owner());
@@ -223,7 +223,7 @@ final class LockedInode {
         if (own.holdsAny(owner)) {
             own.remove(owner);
             if (!delegated) {
-                unsentOps.add(new LockOp.Unlock(owner, 0, RangeLock.END_MAX));
+                pendingOps.add(new LockOp.Unlock(owner, 0, RangeLock.END_MAX));
             }
         }
     }
@@ -231,7 +231,7 @@ final class LockedInode {
     /** Returns whether the server has yet to be told of locks that the owner has released. */
     boolean isGivingUp(LockOwner owner) {
         boolean now = sent != null && isUnlock(sent.op, owner);
-        return now || unsentOps.stream().anyMatch(op -> isUnlock(op, owner));
+        return now || pendingOps.stream().anyMatch(op -> isUnlock(op, owner));
     }
 
     /**
@@ -297,7 +297,7 @@ final class LockedInode {
         own.held().forEach(own::remove);
         byHandle.clear();
         sent = null;
-        unsentOps.clear();
+        pendingOps.clear();
         waiters.values().forEach(Waiter::wakeToAskAgain);
     }
 }

@@ -15,9 +15,9 @@ import org.keelfs.client.lock.LockHolders.Holder;
 import org.keelfs.client.lock.LockedInode.LostLock;
 import org.keelfs.client.lock.LockedInode.Waiter;
 import org.keelfs.client.meta.RestartedServer;
-import org.keelfs.lock.LockAnswer;
-import org.keelfs.lock.LockAnswer.Status;
 import org.keelfs.lock.LockOp;
+import org.keelfs.lock.LockResult;
+import org.keelfs.lock.LockResult.Status;
 import org.keelfs.lock.RangeLock;
 import org.keelfs.model.InodeId;
 import org.keelfs.wire.proto.MetadataProto.LockNoticeRequest;
@@ -131,7 +131,7 @@ public final class LockedInodes {
             }
             s.endDelegation();
             // Locks that are released from now on are unlocked after the hand-over.
-            s.unsentOps.add(new LockOp.HandOver(s.own.held()));
+            s.pendingOps.add(new LockOp.HandOver(s.own.held()));
         }
         try {
             calls.finish(s);
@@ -275,7 +275,7 @@ public final class LockedInodes {
 
     private void reclaim(
             LockedInode s, Claim claim, RestartedServer server, Consumer<InodeId> onLost) {
-        LockAnswer answer = calls.reclaim(s, claim.op, claim.onlyShared, server);
+        LockResult answer = calls.reclaim(s, claim.op, claim.onlyShared, server);
         if (answer == null) {
             return;
         }
@@ -313,7 +313,7 @@ public final class LockedInodes {
     }
 
     /** Adds a call to its inode, which stays in the table until the call leaves. */
-    Waiter enter(LockWant want, boolean tests) {
+    Waiter enter(RequestedLock want, boolean tests) {
         while (true) {
             LockedInode s = inodes.computeIfAbsent(want.inode(), this::made);
             synchronized (s) {

@@ -68,7 +68,8 @@ final class Arrival<Q extends Message, R extends Message> implements Consumer<Rp
         if (request == null || session.incarnation() != incarnation) {
             throw new RpcException(RpcStatus.UNREACHABLE, "the session has yet to resume");
         }
-        Answers.await(rpc.call(method, request, timeoutMs, this), "metadata server, " + method)
+        ServerReplies.await(
+                        rpc.call(method, request, timeoutMs, this), "metadata server, " + method)
                 .release();
         if (message == null) {
             throw new RpcException(RpcStatus.UNREACHABLE, "the metadata server has changed");

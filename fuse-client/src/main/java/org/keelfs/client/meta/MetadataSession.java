@@ -19,7 +19,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.base.TransferProgress;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcException;
@@ -140,8 +140,8 @@ public final class MetadataSession implements AutoCloseable {
         return current().volume;
     }
 
-    public SessionRights rights() {
-        return current().rights;
+    public SessionPrivileges privileges() {
+        return current().privileges;
     }
 
     /** Whether the server refuses this mount's certificate, or a new session. */
@@ -230,7 +230,7 @@ public final class MetadataSession implements AutoCloseable {
                     if (within != ANY_SESSION) {
                         throw new SessionGoneException(method);
                     }
-                } else if (!Answers.isRetryable(e.status())) {
+                } else if (!ServerReplies.isRetryable(e.status())) {
                     throw new FsException(Errno.EIO, method + ": " + e.getMessage());
                 }
                 noteBusy(e);
@@ -281,9 +281,9 @@ public final class MetadataSession implements AutoCloseable {
                     call(
                             Rpcs.SUBMIT,
                             _ -> in.request(first, commands),
-                            Answers.ifComplete(commands.count(), onArrival),
+                            ServerReplies.ifComplete(commands.count(), onArrival),
                             in.id);
-            Answers.requireComplete(commands.count(), reply);
+            ServerReplies.requireComplete(commands.count(), reply);
             return reply.getResultsList();
         } catch (FsException e) {
             repeats = isCurrent(in.id) && !closed && commands.onGivenUp();
@@ -302,7 +302,7 @@ public final class MetadataSession implements AutoCloseable {
     private void settle(
             OpenSession in, long first, BatchSource commands, Consumer<SubmitReply> onArrival) {
         try {
-            var _ = repeatUntilAnswered(in, first, commands, onArrival, Long.MAX_VALUE);
+            var _ = repeatUntilReplied(in, first, commands, onArrival, Long.MAX_VALUE);
         } finally {
             commands.onSettled();
         }
@@ -326,19 +326,19 @@ public final class MetadataSession implements AutoCloseable {
      * @param refusedMaxMs time after which the commands fail with EIO, provided that the server has
      *     replied to each attempt without applying them
      */
-    public @Nullable List<CommandResult> submitUntilAnswered(
+    public @Nullable List<CommandResult> submitUntilReplied(
             long sessionId,
             BatchSource commands,
             Consumer<SubmitReply> onArrival,
             long refusedMaxMs) {
         OpenSession in = current();
         return in.id == sessionId
-                ? repeatUntilAnswered(
+                ? repeatUntilReplied(
                         in, in.commands.begin(commands.count()), commands, onArrival, refusedMaxMs)
                 : null;
     }
 
-    private @Nullable List<CommandResult> repeatUntilAnswered(
+    private @Nullable List<CommandResult> repeatUntilReplied(
             OpenSession in,
             long first,
             BatchSource commands,
@@ -346,7 +346,7 @@ public final class MetadataSession implements AutoCloseable {
             long refusedMaxMs) {
         long beganNs = System.nanoTime();
         boolean mayBeDone = false;
-        Consumer<SubmitReply> ifComplete = Answers.ifComplete(commands.count(), onArrival);
+        Consumer<SubmitReply> ifComplete = ServerReplies.ifComplete(commands.count(), onArrival);
         RetryPauses.Series retries = pauses.begin();
         while (isCurrent(in.id) && !closed) {
             try {
@@ -356,7 +356,7 @@ public final class MetadataSession implements AutoCloseable {
                                         rpc,
                                         () -> in.request(first, commands),
                                         deadlines.ofAttempts().timeoutMs());
-                Answers.requireComplete(commands.count(), reply);
+                ServerReplies.requireComplete(commands.count(), reply);
                 in.commands.end(first);
                 in.learnPool(reply);
                 return reply.getResultsList();
@@ -365,7 +365,7 @@ public final class MetadataSession implements AutoCloseable {
                     onSessionGone(in.id);
                     return null;
                 }
-                if (commands.isGivenUp() && !Answers.isRetryable(e.status())) {
+                if (commands.isGivenUp() && !ServerReplies.isRetryable(e.status())) {
                     // No repetition will get another reply, and no caller is waiting for one.
                     in.commands.end(first);
                     return null;
@@ -375,7 +375,7 @@ public final class MetadataSession implements AutoCloseable {
                     in.commands.end(first);
                     throw new FsException(Errno.EIO, "SUBMIT: " + e.getMessage());
                 }
-                if (Answers.isRetryable(e.status())) {
+                if (ServerReplies.isRetryable(e.status())) {
                     noteBusy(e);
                     LOG.debug("SUBMIT: {}, trying again", e.getMessage());
                 } else {
@@ -534,7 +534,7 @@ public final class MetadataSession implements AutoCloseable {
                             .setReport(listener.report())
                             .build();
             RenewReply reply =
-                    Answers.await(
+                    ServerReplies.await(
                             rpc.call(Rpcs.RENEW, request, RENEW_ATTEMPT_MS),
                             "metadata server, RENEW");
             admission.onAdmitted();
@@ -553,7 +553,7 @@ public final class MetadataSession implements AutoCloseable {
                 blocking.execute(() -> recover(s));
             }
         } catch (RpcException e) {
-            admission.onRenewalFailed(e, s.rights.isLimited());
+            admission.onRenewalFailed(e, s.privileges.isUnprivileged());
             if (e.status() != RpcStatus.SESSION_GONE) {
                 throw new FsException(Errno.EIO, String.valueOf(e.getMessage()));
             }
@@ -657,7 +657,7 @@ public final class MetadataSession implements AutoCloseable {
             var request =
                     CloseSessionRequest.newBuilder().setSession(s.id).setReport(listener.report());
             var call = rpc.call(Rpcs.CLOSE_SESSION, request.build(), RENEW_ATTEMPT_MS);
-            var _ = Answers.await(call, "CLOSE_SESSION");
+            var _ = ServerReplies.await(call, "CLOSE_SESSION");
         } catch (RuntimeException e) {
             LOG.warn(
                     "The session could not be closed. `keelfs session evict` ends it: {}",

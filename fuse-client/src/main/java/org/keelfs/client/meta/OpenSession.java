@@ -1,9 +1,9 @@
 package org.keelfs.client.meta;
 
 import java.util.concurrent.atomic.AtomicBoolean;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.schema.InodePool;
-import org.keelfs.wire.RightsCodec;
+import org.keelfs.wire.PrivilegesCodec;
 import org.keelfs.wire.proto.MetadataProto.InodePoolValue;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
 import org.keelfs.wire.proto.MetadataProto.RenewReply;
@@ -20,7 +20,7 @@ import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
 public final class OpenSession {
     final long id;
     final VolumeInfo volume;
-    final SessionRights rights;
+    final SessionPrivileges privileges;
     final long leaseTermMs;
     final long renewMs;
     public final CommandNumbers commands = new CommandNumbers();
@@ -49,7 +49,10 @@ public final class OpenSession {
     public OpenSession(OpenSessionReply reply) {
         id = reply.getSession();
         volume = reply.getVolume();
-        rights = reply.hasRights() ? RightsCodec.decode(reply.getRights()) : SessionRights.ROOT;
+        privileges =
+                reply.hasRights()
+                        ? PrivilegesCodec.decode(reply.getRights())
+                        : SessionPrivileges.ROOT;
         leaseTermMs = reply.getLeaseTermMs();
         renewMs = reply.getRenewMs();
         incarnation = reply.getServerIncarnation();

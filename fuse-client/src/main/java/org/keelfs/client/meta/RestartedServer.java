@@ -171,7 +171,7 @@ public final class RestartedServer {
         while (isThere()) {
             try {
                 R answer =
-                        Answers.await(
+                        ServerReplies.await(
                                 rpc.call(
                                         method,
                                         question,

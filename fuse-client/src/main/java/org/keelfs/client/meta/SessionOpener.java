@@ -83,7 +83,7 @@ final class SessionOpener {
         long deadlineNs = limit.next();
         while (true) {
             try {
-                return Answers.await(
+                return ServerReplies.await(
                         rpc.call(Rpcs.OPEN_SESSION, request, ATTEMPT_MS),
                         "metadata server, OPEN_SESSION");
 
@@ -93,7 +93,7 @@ final class SessionOpener {
                 if (e.status() == RpcStatus.NOT_LEADER && volumeId == 0) {
                     throw new FsException(Errno.EIO, String.valueOf(e.getMessage()), e);
                 }
-                if (!Answers.isRetryable(e.status()) || limit.isOver(deadlineNs)) {
+                if (!ServerReplies.isRetryable(e.status()) || limit.isOver(deadlineNs)) {
                     throw new FsException(Errno.EIO, "cannot open a session: " + e.getMessage(), e);
                 }
                 pause.run();

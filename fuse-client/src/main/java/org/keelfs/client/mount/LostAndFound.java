@@ -30,7 +30,7 @@ import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.namespace.RowRepair;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -190,7 +190,7 @@ final class LostAndFound {
                     0,
                     false);
             kept.fsync();
-            if (file.known() instanceof Attributes old && !files.rights().isLimited()) {
+            if (file.known() instanceof Attributes old && !files.privileges().isUnprivileged()) {
                 giveToOwner(call, inode, old);
             }
             Name name = link(call, inode, place.inode, name(file.inode(), path));
@@ -209,11 +209,11 @@ final class LostAndFound {
      * calls of a user's mount always run as that user.
      */
     private Caller writer(@Nullable Attributes known) {
-        SessionRights rights = files.rights();
-        if (!rights.isLimited() || rights.isPerson()) {
+        SessionPrivileges privileges = files.privileges();
+        if (!privileges.isUnprivileged() || privileges.isLoggedInUser()) {
             return Caller.ROOT;
         }
-        if (known == null || known.uid() == 0 || !rights.hasUid(known.uid())) {
+        if (known == null || known.uid() == 0 || !privileges.hasUid(known.uid())) {
             throw new FsException(Errno.EPERM, "this host may not act as the owner of the file");
         }
         return new Caller(known.uid(), known.gid(), new int[0]);
@@ -246,9 +246,9 @@ final class LostAndFound {
 
     /** In a shared directory each user gets a name of their own. */
     private String topName(Call call, InodeId top) {
-        SessionRights rights = files.rights();
+        SessionPrivileges privileges = files.privileges();
         String name = RowRepair.LOST_AND_FOUND.toString();
-        if (!rights.isLimited()) {
+        if (!privileges.isUnprivileged()) {
             return name;
         }
         int uid = uidOf(call);
@@ -258,8 +258,10 @@ final class LostAndFound {
     }
 
     private int uidOf(Call call) {
-        SessionRights rights = files.rights();
-        return rights.isPerson() ? rights.uids().ranges().getFirst().first() : call.caller().uid();
+        SessionPrivileges privileges = files.privileges();
+        return privileges.isLoggedInUser()
+                ? privileges.uids().ranges().getFirst().first()
+                : call.caller().uid();
     }
 
     /**

@@ -18,10 +18,10 @@ import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.job.Jobs;
 import org.keelfs.client.kernel.RootedKernelCache;
 import org.keelfs.client.lease.KernelCache;
-import org.keelfs.client.rights.IdMappedFileSystem;
-import org.keelfs.client.rights.NfsExportedFileSystem;
-import org.keelfs.client.rights.NoSetuidInSnapshots;
-import org.keelfs.client.rights.SambaSharedFileSystem;
+import org.keelfs.client.permissions.IdMappedFileSystem;
+import org.keelfs.client.permissions.NfsExportedFileSystem;
+import org.keelfs.client.permissions.NoSetuidInSnapshots;
+import org.keelfs.client.permissions.SambaSharedFileSystem;
 import org.keelfs.client.vfs.Vfs;
 import org.keelfs.fuse.FuseMount;
 import org.keelfs.fuse.jnr.JnrMount;
@@ -148,7 +148,7 @@ public final class Mount {
 
     private static FileSystem forKernel(FileSystem subtree, FuseMount mount, Vfs vfs) {
         FileSystem files = new NoSetuidInSnapshots(subtree);
-        if (files.rights().isPerson()) {
+        if (files.privileges().isLoggedInUser()) {
             return new IdMappedFileSystem(
                     files, Host.ownId("unix:uid"), Host.ownId("unix:gid"), mount.cache());
         }

@@ -3,7 +3,7 @@ package org.keelfs.client.mount;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.api.AttributeChange;
-import org.keelfs.client.api.AttributesAnswer;
+import org.keelfs.client.api.CachedAttributes;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.DirectorySink;
 import org.keelfs.client.api.Entry;
@@ -42,8 +42,8 @@ final class SubtreeFileSystem extends ForwardingFileSystem {
         return new Entry(out(entry.attributes()), entry.entryValidNs(), entry.attributesValidNs());
     }
 
-    private AttributesAnswer out(AttributesAnswer answer) {
-        return new AttributesAnswer(out(answer.attributes()), answer.validNs());
+    private CachedAttributes out(CachedAttributes answer) {
+        return new CachedAttributes(out(answer.attributes()), answer.validNs());
     }
 
     @Override
@@ -60,12 +60,12 @@ final class SubtreeFileSystem extends ForwardingFileSystem {
     }
 
     @Override
-    public AttributesAnswer getAttributes(Call call, InodeId inode, boolean forSize) {
+    public CachedAttributes getAttributes(Call call, InodeId inode, boolean forSize) {
         return out(super.getAttributes(call, inode, forSize));
     }
 
     @Override
-    public AttributesAnswer setAttributes(Call call, InodeId inode, AttributeChange change) {
+    public CachedAttributes setAttributes(Call call, InodeId inode, AttributeChange change) {
         return out(super.setAttributes(call, inode, change));
     }
 

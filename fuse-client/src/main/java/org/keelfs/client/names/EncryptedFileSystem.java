@@ -12,7 +12,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.AttributeChange;
-import org.keelfs.client.api.AttributesAnswer;
+import org.keelfs.client.api.CachedAttributes;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.Created;
 import org.keelfs.client.api.DirectorySink;
@@ -163,8 +163,8 @@ public final class EncryptedFileSystem extends ForwardingFileSystem {
         }
 
         @Override
-        public boolean hasRoom(Name stored) {
-            return sink.hasRoom(
+        public boolean hasCapacity(Name stored) {
+            return sink.hasCapacity(
                     Objects.requireNonNullElse(decrypt(stored), EntryNames.LONGEST_SUBSTITUTE));
         }
 
@@ -277,13 +277,13 @@ public final class EncryptedFileSystem extends ForwardingFileSystem {
     }
 
     @Override
-    public AttributesAnswer getAttributes(Call call, InodeId inode, boolean forSize) {
-        AttributesAnswer answer = inner.getAttributes(call, inode, forSize);
+    public CachedAttributes getAttributes(Call call, InodeId inode, boolean forSize) {
+        CachedAttributes answer = inner.getAttributes(call, inode, forSize);
         return inode.isSnapshotDirectory() ? answer : shown(answer);
     }
 
     @Override
-    public AttributesAnswer setAttributes(Call call, InodeId inode, AttributeChange change) {
+    public CachedAttributes setAttributes(Call call, InodeId inode, AttributeChange change) {
         return shown(inner.setAttributes(call, inode, change));
     }
 
@@ -299,8 +299,8 @@ public final class EncryptedFileSystem extends ForwardingFileSystem {
                 : a;
     }
 
-    private static AttributesAnswer shown(AttributesAnswer answer) {
-        return new AttributesAnswer(shown(answer.attributes()), answer.validNs());
+    private static CachedAttributes shown(CachedAttributes answer) {
+        return new CachedAttributes(shown(answer.attributes()), answer.validNs());
     }
 
     private static Entry shown(Entry entry) {

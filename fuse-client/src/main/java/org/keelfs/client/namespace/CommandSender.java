@@ -91,7 +91,7 @@ public final class CommandSender implements Runnable {
                     }
                 };
         List<CommandResult> results =
-                session.submitUntilAnswered(
+                session.submitUntilReplied(
                         next.session(), commands, this::takeLeases, Long.MAX_VALUE);
         if (results == null) {
             // The session has terminated, and its queue is gone with it.

@@ -10,7 +10,7 @@ import org.keelfs.client.api.Job;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.namespace.CommandOutcome;
 import org.keelfs.namespace.CommandQueue;
 import org.keelfs.namespace.CreateCommand;
@@ -139,14 +139,14 @@ final class LocalCommands {
     /**
      * Returns whether the server would accept this command's caller from an unprivileged session.
      */
-    static boolean isWithin(SessionRights rights, IssuedCommand issued) {
+    static boolean isWithin(SessionPrivileges privileges, IssuedCommand issued) {
         Caller caller = issued.caller();
         return issued.command() instanceof WriteBackCommand
                 || issued.command() instanceof PinCommand
                 || (caller.capabilities() == 0
-                        && rights.hasUid(caller.uid())
-                        && rights.hasGid(caller.gid())
-                        && Arrays.stream(caller.groups()).allMatch(rights::hasGid));
+                        && privileges.hasUid(caller.uid())
+                        && privileges.hasGid(caller.gid())
+                        && Arrays.stream(caller.groups()).allMatch(privileges::hasGid));
     }
 
     /** The inode that a command creates, or null. */

@@ -30,7 +30,7 @@ import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.namespace.CloneCommand;
 import org.keelfs.namespace.CommandOutcome;
 import org.keelfs.namespace.CommandQueue;
@@ -70,7 +70,7 @@ public final class NamespaceWriter {
     private static final Logger LOG = LoggerFactory.getLogger(NamespaceWriter.class);
 
     /** Longest time until the sender notices that a command is old enough. */
-    private static final long POLL_INTERVAL_NS = 50_000_000;
+    private static final long LOOKUP_AFTER_CHANGE_NS = 50_000_000;
 
     /** Longest time until a waiting application notices that the server refuses this mount. */
     private static final long ADMISSION_NS = 1_000_000_000;
@@ -191,11 +191,11 @@ public final class NamespaceWriter {
     }
 
     /** Returns whether the queue has capacity for another command. Never waits. */
-    public synchronized boolean hasRoom() {
+    public synchronized boolean hasCapacity() {
         return !queue.isFull();
     }
 
-    public void awaitRoom() {
+    public void awaitCapacity() {
         long deadlineNs = deadlines.next();
         synchronized (this) {
             while (queue.isFull()) {
@@ -223,7 +223,7 @@ public final class NamespaceWriter {
         }
         idle = false;
         try {
-            return queue.isFull() || !areWithinRights(commands)
+            return queue.isFull() || !arePermitted(commands)
                     ? null
                     : runLocally(job, commands, use);
         } finally {
@@ -243,10 +243,10 @@ public final class NamespaceWriter {
      * Returns whether the commands are within the session's permissions. A call may have begun in
      * an earlier session with different permissions, in which case the server decides the command.
      */
-    private boolean areWithinRights(List<IssuedCommand> commands) {
-        SessionRights rights = session.rights();
-        return !rights.isLimited()
-                || commands.stream().allMatch(c -> LocalCommands.isWithin(rights, c));
+    private boolean arePermitted(List<IssuedCommand> commands) {
+        SessionPrivileges privileges = session.privileges();
+        return !privileges.isUnprivileged()
+                || commands.stream().allMatch(c -> LocalCommands.isWithin(privileges, c));
     }
 
     private @Nullable CommandOutcome runLocally(
@@ -383,9 +383,9 @@ public final class NamespaceWriter {
      * @param early returns an error to the application while this thread keeps waiting: EINTR at an
      *     interrupt, EIO at the time limit
      */
-    public List<CommandOutcome> submitToTheEnd(
+    public List<CommandOutcome> submitUninterruptibly(
             Job job, List<IssuedCommand> commands, Consumer<Errno> early) {
-        return submitToTheEnd(job, commands, early, _ -> {});
+        return submitUninterruptibly(job, commands, early, _ -> {});
     }
 
     /**
@@ -395,7 +395,7 @@ public final class NamespaceWriter {
      * @param onArrival as for {@link MetadataSession#call}. Skipped while the lease term has
      *     expired, because a grant that was delayed by a pause may have been broken by now
      */
-    public List<CommandOutcome> submitToTheEnd(
+    public List<CommandOutcome> submitUninterruptibly(
             Job job,
             List<IssuedCommand> commands,
             Consumer<Errno> early,
@@ -414,7 +414,7 @@ public final class NamespaceWriter {
         session.execute(
                 () -> {
                     try {
-                        answer.complete(session.submitUntilAnswered(in, batch, learn, timeoutMs));
+                        answer.complete(session.submitUntilReplied(in, batch, learn, timeoutMs));
                     } catch (RuntimeException e) {
                         answer.completeExceptionally(e);
                     }
@@ -535,7 +535,7 @@ public final class NamespaceWriter {
     }
 
     /** Returns the inodes with queued changes that have yet to reach the server. */
-    public synchronized List<InodeId> unsent() {
+    public synchronized List<InodeId> pendingChanges() {
         return changedBy(queue.unanswered());
     }
 
@@ -596,7 +596,7 @@ public final class NamespaceWriter {
                 if (batch != null) {
                     return new Next(session.id(), batch);
                 }
-                TimeUnit.NANOSECONDS.timedWait(this, POLL_INTERVAL_NS);
+                TimeUnit.NANOSECONDS.timedWait(this, LOOKUP_AFTER_CHANGE_NS);
             }
             return null;
         } catch (InterruptedException e) {

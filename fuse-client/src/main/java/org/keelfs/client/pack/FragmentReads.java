@@ -13,7 +13,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.client.quorum.FragmentIo;
-import org.keelfs.client.quorum.NodeAnswer;
+import org.keelfs.client.quorum.NodeResult;
 import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
 import org.keelfs.model.Stripes;
@@ -33,19 +33,19 @@ import org.keelfs.schema.Fragment;
 final class FragmentReads implements AutoCloseable {
     private final OpenPack pack;
     private final OpenPack.Places places;
-    private final List<CompletableFuture<NodeAnswer>> calls = new ArrayList<>();
+    private final List<CompletableFuture<NodeResult>> calls = new ArrayList<>();
     private final BlockingQueue<Arrived> arrivals = new LinkedBlockingQueue<>();
     private final Map<Integer, FragmentRows> rows = new TreeMap<>();
     private final Arena arena = Arena.ofConfined();
     private int asked;
     private int good;
     private int refused;
-    private int silent;
+    private int unresponsive;
 
     /** Stored sectors of a fragment, from the row {@code first} on. */
     record FragmentRows(int first, ByteBuffer bytes) {}
 
-    private record Arrived(int fragment, SectorRun rows, NodeAnswer answer) {}
+    private record Arrived(int fragment, SectorRun rows, NodeResult answer) {}
 
     FragmentReads(OpenPack pack, OpenPack.Places places) {
         this.pack = pack;
@@ -104,7 +104,7 @@ final class FragmentReads implements AutoCloseable {
         }
         pack.onFailed(i);
         if (reply == null) {
-            silent |= 1 << i;
+            unresponsive |= 1 << i;
         } else {
             refused |= 1 << i;
         }
@@ -159,7 +159,7 @@ final class FragmentReads implements AutoCloseable {
     }
 
     int pending() {
-        return asked & ~(good | refused | silent);
+        return asked & ~(good | refused | unresponsive);
     }
 
     /** Returns the rows that have been received, by fragment. */
@@ -196,7 +196,7 @@ final class FragmentReads implements AutoCloseable {
     public void close() {
         calls.forEach(
                 call -> {
-                    var _ = call.thenAccept(NodeAnswer::release);
+                    var _ = call.thenAccept(NodeResult::release);
                 });
         arena.close();
     }

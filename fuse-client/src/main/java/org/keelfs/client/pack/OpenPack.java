@@ -157,7 +157,7 @@ final class OpenPack {
                 i ->
                         isRecent(failedNs.get(i))
                                 || !now.holders.get(i).getAlive()
-                                || parts.io().isSilent(now.fragment(i).node()));
+                                || parts.io().isUnresponsive(now.fragment(i).node()));
     }
 
     private int where(java.util.function.IntPredicate holds) {

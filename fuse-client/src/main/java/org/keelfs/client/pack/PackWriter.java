@@ -16,7 +16,7 @@ import org.keelfs.buffer.BudgetExceededException;
 import org.keelfs.buffer.BufferPool;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.client.quorum.FragmentIo;
-import org.keelfs.client.quorum.NodeAnswer;
+import org.keelfs.client.quorum.NodeResult;
 import org.keelfs.crypto.SectorCipher;
 import org.keelfs.crypto.Sha256;
 import org.keelfs.model.Payload;
@@ -48,7 +48,7 @@ final class PackWriter {
     private static final int STORED = Payload.STORED_SECTOR_BYTES;
 
     private record SentWrite(
-            int fragment, RegisterRequest.Write request, CompletableFuture<NodeAnswer> answer) {}
+            int fragment, RegisterRequest.Write request, CompletableFuture<NodeResult> answer) {}
 
     private final OpenPack pack;
     private final BufferPool pool;
@@ -152,7 +152,7 @@ final class PackWriter {
 
     private void awaitStored(SentWrite write) {
         FragmentIo io = pack.parts().io();
-        NodeAnswer answer = PackParts.await(write.answer);
+        NodeResult answer = PackParts.await(write.answer);
         for (int attempt = 1; answer.reply() == null && attempt < ATTEMPTS; attempt++) {
             Poll.pause(Duration.ofMillis(attempt * PAUSE_MS));
             answer =

@@ -138,7 +138,7 @@ public final class ChunkIo implements AutoCloseable {
      */
     private static final long LAST_ANSWERS_NS = 5_000_000;
 
-    private static final long POLL_INTERVAL_NS = 50_000;
+    private static final long LOOKUP_AFTER_CHANGE_NS = 50_000;
 
     private final ScheduledFuture<?> sweeping;
     private final ScheduledFuture<?> shedding;
@@ -423,10 +423,10 @@ public final class ChunkIo implements AutoCloseable {
                             Errno.ENOSPC,
                             "no space for " + chunk.id() + " at " + nodes.describe(full));
             case StaleEpoch _ -> throw stale(chunk);
-            case QuorumLost(var silent) -> {
+            case QuorumLost(var unresponsive) -> {
                 String what =
                         "%s %s is not stored: no majority, %s"
-                                .formatted(chunk.id(), run, nodes.whyNoMajority(silent));
+                                .formatted(chunk.id(), run, nodes.whyNoMajority(unresponsive));
                 nodes.warn(what);
                 if (opener.waitsOn(chunk, deadlineNs)) {
                     // The seal of the next epoch waits for the nodes, and holds no send buffer.
@@ -503,8 +503,8 @@ public final class ChunkIo implements AutoCloseable {
                                             stampsReopened(chunk, part.run(), deadlineNs);
                                     case QuorumLost _ when opener.waitsOn(chunk, deadlineNs) ->
                                             stampsLater(chunk, part.run(), deadlineNs);
-                                    case QuorumLost(var silent) ->
-                                            noStamps(chunk, nodes.whyNoMajority(silent));
+                                    case QuorumLost(var unresponsive) ->
+                                            noStamps(chunk, nodes.whyNoMajority(unresponsive));
                                     case ReadOutcome.NoSource _
                                             when opener.isAttemptOver(deadlineNs) ->
                                             noStamps(chunk, "no replica can read it");
@@ -589,7 +589,7 @@ public final class ChunkIo implements AutoCloseable {
         long untilNs = System.nanoTime() + LAST_ANSWERS_NS;
         for (OpenChunk chunk : open(chunks(inode, 0, Long.MAX_VALUE))) {
             while (chunk.awaitsAnswer() && System.nanoTime() - untilNs < 0) {
-                LockSupport.parkNanos(POLL_INTERVAL_NS);
+                LockSupport.parkNanos(LOOKUP_AFTER_CHANGE_NS);
             }
             synchronized (chunk) {
                 WholeChunk given = chunk.session().handOver();

@@ -457,10 +457,10 @@ final class ChunkOpener {
                     again(opening, "its sealer state is lost", chunk.epoch());
             case StaleEpoch(long promised) ->
                     again(opening, "epoch " + promised + " is promised", chunk.epoch());
-            case QuorumLost(var silent) when waitsOn(chunk, opening.deadlineNs) ->
-                    again(opening, shared.nodes().whyNoMajority(silent), chunk.epoch());
-            case QuorumLost(var silent) -> {
-                String why = shared.nodes().whyNoMajority(silent);
+            case QuorumLost(var unresponsive) when waitsOn(chunk, opening.deadlineNs) ->
+                    again(opening, shared.nodes().whyNoMajority(unresponsive), chunk.epoch());
+            case QuorumLost(var unresponsive) -> {
+                String why = shared.nodes().whyNoMajority(unresponsive);
                 LOG.warn("{} cannot be opened: no majority; {}", chunk.id(), why);
                 fail(opening, new FsException(Errno.EIO, chunk.id() + " has no majority; " + why));
             }

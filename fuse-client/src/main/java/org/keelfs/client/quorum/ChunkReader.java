@@ -300,14 +300,14 @@ final class ChunkReader {
                         reopen();
                         return false;
                     }
-                    case QuorumLost(var silent)
+                    case QuorumLost(var unresponsive)
                             when !isShort && opener.waitsOn(chunk, deadlineNs) -> {
-                        again("no majority; " + nodes.whyNoMajority(silent));
+                        again("no majority; " + nodes.whyNoMajority(unresponsive));
                         return false;
                     }
-                    case QuorumLost(var silent) -> {
+                    case QuorumLost(var unresponsive) -> {
                         chunk.onMajorityLost();
-                        fail("no majority; " + nodes.whyNoMajority(silent));
+                        fail("no majority; " + nodes.whyNoMajority(unresponsive));
                         return false;
                     }
                 }

@@ -19,7 +19,7 @@ import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.ValueRun;
 import org.keelfs.replicaset.CatchUp;
 import org.keelfs.replicaset.CatchUpOutcome;
-import org.keelfs.wire.SectorAnswer;
+import org.keelfs.wire.SectorOutcome;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -97,7 +97,7 @@ final class ChunkRepair {
         if (nodes.link(target.node).isOverloaded()
                 && target.chunk.hasMajorityWithout(
                         target.node,
-                        other -> isSealed(target.chunk, other) && !nodes.isSilent(other))) {
+                        other -> isSealed(target.chunk, other) && !nodes.isUnresponsive(other))) {
             return; // The metadata server has the node catch up at its own pace.
         }
         boolean late = target.chunk.isAwaited(target.node);
@@ -267,10 +267,10 @@ final class ChunkRepair {
     }
 
     /** Only logs the result: the node's scrubber finds what is left. */
-    private static final class RepairSink implements AnswerSink {
+    private static final class RepairSink implements ReplySink {
         @Override
         public void onAnswer(
-                NodeId from, RegisterRequest request, SectorAnswer answer, PayloadBuffer frame) {
+                NodeId from, RegisterRequest request, SectorOutcome answer, PayloadBuffer frame) {
             LOG.debug("{} at {} repaired: {}", request.chunk(), from, answer);
         }
 

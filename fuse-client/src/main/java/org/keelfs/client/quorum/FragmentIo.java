@@ -16,7 +16,7 @@ import org.keelfs.model.SectorRun;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.StampRun;
-import org.keelfs.wire.SectorAnswer;
+import org.keelfs.wire.SectorOutcome;
 import org.keelfs.wire.proto.MetadataProto.Replica;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
 
@@ -42,8 +42,8 @@ public final class FragmentIo {
     }
 
     /** Whether any of these nodes may come back. One that an administrator has removed does not. */
-    public boolean mayReturn(List<NodeId> silent) {
-        return silent.stream().anyMatch(opener.shared().nodes()::mayReturn);
+    public boolean mayReturn(List<NodeId> unresponsive) {
+        return unresponsive.stream().anyMatch(opener.shared().nodes()::mayReturn);
     }
 
     public LayoutSource server() {
@@ -61,8 +61,8 @@ public final class FragmentIo {
     }
 
     /** Returns whether the last call to the node got no reply. */
-    public boolean isSilent(NodeId node) {
-        return nodes.isSilent(node);
+    public boolean isUnresponsive(NodeId node) {
+        return nodes.isUnresponsive(node);
     }
 
     /**
@@ -108,41 +108,41 @@ public final class FragmentIo {
      * Sends one operation. The future completes on an event loop, within the time of an attempt,
      * and never with a failure.
      */
-    public CompletableFuture<NodeAnswer> ask(Replica holder, RegisterRequest request) {
+    public CompletableFuture<NodeResult> ask(Replica holder, RegisterRequest request) {
         return ask(new NodeId(holder.getNode()), holder.getCapability(), request);
     }
 
-    private CompletableFuture<NodeAnswer> ask(
+    private CompletableFuture<NodeResult> ask(
             NodeId node, SignedCapability capability, RegisterRequest request) {
-        var result = new CompletableFuture<NodeAnswer>();
+        var result = new CompletableFuture<NodeResult>();
         NodeLink link = nodes.link(node);
         NodeLink.retain(request);
         link.send(
                 _ -> capability,
                 List.of(request),
-                new AnswerSink() {
+                new ReplySink() {
                     @Override
                     public void onAnswer(
                             NodeId from,
                             RegisterRequest asked,
-                            SectorAnswer answer,
+                            SectorOutcome answer,
                             PayloadBuffer frame) {
                         var _ = nodes.sources().count(from, answer);
                         result.complete(
-                                answer instanceof SectorAnswer.Replied(var reply)
-                                        ? new NodeAnswer(
+                                answer instanceof SectorOutcome.Replied(var reply)
+                                        ? new NodeResult(
                                                 reply,
                                                 reply instanceof RegisterReply.Values
                                                         ? frame.retain()
                                                         : PayloadBuffer.EMPTY,
                                                 "")
-                                        : NodeAnswer.none(
+                                        : NodeResult.none(
                                                 nodes.name(from) + " refuses the capability"));
                     }
 
                     @Override
                     public void onFailure(NodeId from, RegisterRequest asked, String why) {
-                        result.complete(NodeAnswer.none(why));
+                        result.complete(NodeResult.none(why));
                     }
                 });
         return result;

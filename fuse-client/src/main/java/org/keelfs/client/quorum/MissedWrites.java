@@ -14,7 +14,7 @@ import org.keelfs.model.NodeId;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.wire.MessageLimits;
-import org.keelfs.wire.SectorAnswer;
+import org.keelfs.wire.SectorOutcome;
 import org.keelfs.wire.proto.MetadataProto.MissedWrite;
 import org.keelfs.wire.proto.MetadataProto.MountReport;
 
@@ -33,7 +33,7 @@ public final class MissedWrites {
     /** Closed connections fail their calls at once. This bounds the wait on a busy host. */
     private static final long SETTLE_NS = TimeUnit.SECONDS.toNanos(1);
 
-    private static final long POLL_INTERVAL_NS = TimeUnit.MILLISECONDS.toNanos(1);
+    private static final long LOOKUP_AFTER_CHANGE_NS = TimeUnit.MILLISECONDS.toNanos(1);
 
     /**
      * A node whose last request got no reply.
@@ -66,7 +66,7 @@ public final class MissedWrites {
      * @param excused whether a refused write needs no repair
      */
     void onSettled(
-            NodeId node, RegisterRequest request, @Nullable SectorAnswer answer, boolean excused) {
+            NodeId node, RegisterRequest request, @Nullable SectorOutcome answer, boolean excused) {
         if (answer == null) {
             failing.merge(
                     node,
@@ -76,11 +76,11 @@ public final class MissedWrites {
             failing.remove(node);
         }
         if (request instanceof RegisterRequest.Write) {
-            if (!excused && !(answer instanceof SectorAnswer.Replied(RegisterReply.Stored _))) {
+            if (!excused && !(answer instanceof SectorOutcome.Replied(RegisterReply.Stored _))) {
                 add(
                         node,
                         request.chunk().value(),
-                        answer instanceof SectorAnswer.Replied(var reply)
+                        answer instanceof SectorOutcome.Replied(var reply)
                                 && (reply instanceof RegisterReply.Stale
                                         || reply instanceof RegisterReply.Unsealed));
             }
@@ -143,7 +143,7 @@ public final class MissedWrites {
     public void awaitSettled() {
         long untilNs = System.nanoTime() + SETTLE_NS;
         while (writesInFlight.get() > 0 && System.nanoTime() - untilNs < 0) {
-            LockSupport.parkNanos(POLL_INTERVAL_NS);
+            LockSupport.parkNanos(LOOKUP_AFTER_CHANGE_NS);
         }
     }
 }

@@ -166,7 +166,7 @@ public final class NodeConnections implements AutoCloseable {
         Dialed dialed = links.get(node);
         return dialed != null
                 && (dialed.link.isTransferring()
-                        || (!dialed.link.isSilent()
+                        || (!dialed.link.isUnresponsive()
                                 && links.values().stream()
                                         .anyMatch(other -> other.link.isTransferring())));
     }
@@ -177,8 +177,8 @@ public final class NodeConnections implements AutoCloseable {
     }
 
     /** Returns whether the last call to the node got no reply. */
-    boolean isSilent(NodeId node) {
-        return links.get(node) instanceof Dialed dialed && dialed.link.isSilent();
+    boolean isUnresponsive(NodeId node) {
+        return links.get(node) instanceof Dialed dialed && dialed.link.isUnresponsive();
     }
 
     /**
@@ -235,10 +235,10 @@ public final class NodeConnections implements AutoCloseable {
     }
 
     /** Why a round has found no majority. */
-    String whyNoMajority(List<NodeId> silent) {
-        return silent.isEmpty()
+    String whyNoMajority(List<NodeId> unresponsive) {
+        return unresponsive.isEmpty()
                 ? "the nodes answer, but too few have a usable replica"
-                : "no answer from " + describe(silent);
+                : "no answer from " + describe(unresponsive);
     }
 
     String degraded() {
@@ -248,7 +248,7 @@ public final class NodeConnections implements AutoCloseable {
     String away() {
         return describe(
                 links.keySet().stream()
-                        .filter(node -> down.contains(node) || isSilent(node))
+                        .filter(node -> down.contains(node) || isUnresponsive(node))
                         .sorted()
                         .toList());
     }

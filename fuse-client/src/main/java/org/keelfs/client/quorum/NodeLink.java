@@ -26,7 +26,7 @@ import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.GarbledFrameException;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.RegisterCodec;
-import org.keelfs.wire.SectorAnswer;
+import org.keelfs.wire.SectorOutcome;
 import org.keelfs.wire.proto.NodeProto.SectorBatchReply;
 import org.keelfs.wire.proto.NodeProto.SectorBatchRequest;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
@@ -143,7 +143,7 @@ final class NodeLink {
      * is back.
      */
     @GuardedBy("this")
-    private boolean silent;
+    private boolean unresponsive;
 
     /**
      * The time until which the node is considered overloaded, because it is much slower than a
@@ -157,7 +157,7 @@ final class NodeLink {
     private record Queued(
             Function<NodeId, SignedCapability> capabilities,
             RegisterRequest request,
-            AnswerSink sink,
+            ReplySink sink,
             int bytes,
             long sinceNs) {}
 
@@ -254,8 +254,8 @@ final class NodeLink {
     }
 
     /** Returns whether the last call got no reply. */
-    synchronized boolean isSilent() {
-        return silent;
+    synchronized boolean isUnresponsive() {
+        return unresponsive;
     }
 
     boolean isTransferring() {
@@ -269,7 +269,7 @@ final class NodeLink {
      */
     boolean isQuick(boolean ifUntried) {
         return (proven || (ifUntried && client.progress().idleNs() > NARROW_VALID_NS))
-                && !isSilent()
+                && !isUnresponsive()
                 && !isTransferring();
     }
 
@@ -330,7 +330,7 @@ final class NodeLink {
     void send(
             Function<NodeId, SignedCapability> capabilities,
             List<RegisterRequest> requests,
-            AnswerSink sink) {
+            ReplySink sink) {
         synchronized (this) {
             for (RegisterRequest request : requests) {
                 int bytes = RegisterCodec.bytesMax(request);
@@ -368,7 +368,7 @@ final class NodeLink {
     void shedBacklog() {
         var waiting = new ArrayList<Queued>();
         synchronized (this) {
-            if (silent) {
+            if (unresponsive) {
                 waiting.addAll(large);
                 large.clear();
                 largeBytes = 0;
@@ -411,13 +411,14 @@ final class NodeLink {
     private synchronized @Nullable Frame nextFrame() {
         boolean isLarge =
                 !large.isEmpty()
-                        && hasRoom(
+                        && hasCapacity(
                                 largeFrames,
                                 windowOf(large.getFirst()).frames(),
                                 largeBytes,
                                 large.size());
         if (!isLarge
-                && (small.isEmpty() || !hasRoom(smallFrames, SMALL_FRAMES_MAX, 0, small.size()))) {
+                && (small.isEmpty()
+                        || !hasCapacity(smallFrames, SMALL_FRAMES_MAX, 0, small.size()))) {
             return null;
         }
         FrameWindow window = isLarge ? windowOf(large.getFirst()) : null;
@@ -473,7 +474,7 @@ final class NodeLink {
      * Whether another frame may be sent. A few small operations wait while others are in flight,
      * and then leave together. Each frame costs both sides some work, and the node a group commit.
      */
-    private static boolean hasRoom(int frames, int framesMax, int bytes, int operations) {
+    private static boolean hasCapacity(int frames, int framesMax, int bytes, int operations) {
         boolean full = bytes >= FULL_BYTES || operations >= FULL_OPERATIONS;
         return frames < FRAMES_FREE || (full && frames < framesMax);
     }
@@ -525,7 +526,7 @@ final class NodeLink {
             } else {
                 smallFrames--;
             }
-            silent = thrown != null && isSilence(thrown);
+            unresponsive = thrown != null && isNoResponse(thrown);
             waitingNs = largeFrames + smallFrames == 0 ? 0 : nowNs;
         }
         // Send first, so that the node works while this thread processes the replies.
@@ -543,14 +544,14 @@ final class NodeLink {
         shedBacklog();
     }
 
-    private static boolean isSilence(Throwable thrown) {
+    private static boolean isNoResponse(Throwable thrown) {
         return Futures.cause(thrown) instanceof RpcException failure
                 && (failure.status() == RpcStatus.DEADLINE
                         || failure.status() == RpcStatus.UNREACHABLE);
     }
 
     private void answer(Frame frame, RpcReply reply) {
-        List<SectorAnswer> answers;
+        List<SectorOutcome> answers;
         try {
             SectorBatchReply batch = reply.decode(SectorBatchReply.parser());
             if (batch.getCrowded()) {
@@ -568,7 +569,7 @@ final class NodeLink {
         }
         for (int i = 0; i < answers.size(); i++) {
             Queued operation = frame.operations.get(i);
-            if (answers.get(i) instanceof SectorAnswer.Replied(RegisterReply.Refused(var reason))
+            if (answers.get(i) instanceof SectorOutcome.Replied(RegisterReply.Refused(var reason))
                     && reason == RegisterReply.Reason.NO_SPACE) {
                 onOverloaded();
             }

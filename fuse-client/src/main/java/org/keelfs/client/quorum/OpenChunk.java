@@ -64,7 +64,7 @@ public class OpenChunk {
     private final Map<NodeId, AtomicInteger> onTheirWay = new ConcurrentHashMap<>();
 
     /** Nodes that did not reply to their last request. */
-    private final Set<NodeId> silent = ConcurrentHashMap.newKeySet();
+    private final Set<NodeId> unresponsive = ConcurrentHashMap.newKeySet();
 
     /** The newest layout of this epoch, with its capabilities. */
     private volatile Layout layout;
@@ -472,13 +472,14 @@ public class OpenChunk {
     /** Returns the nodes that have yet to reply to a request, or did not reply to the last one. */
     Set<NodeId> awaited() {
         return onTheirWay.keySet().stream()
-                .filter(node -> isAwaited(node) || silent.contains(node))
+                .filter(node -> isAwaited(node) || unresponsive.contains(node))
                 .collect(Collectors.toSet());
     }
 
     /** Returns the replicas that did not reply to their last request. */
     Stream<NodeId> unanswering() {
-        return awaited().stream().filter(node -> silent.contains(node) || nodes().isSilent(node));
+        return awaited().stream()
+                .filter(node -> unresponsive.contains(node) || nodes().isUnresponsive(node));
     }
 
     /** A request was sent to this node. */
@@ -489,9 +490,9 @@ public class OpenChunk {
     /** Records that a request has received its reply or never will. */
     void onSettled(NodeId from, boolean answered) {
         if (answered) {
-            silent.remove(from);
+            unresponsive.remove(from);
         } else {
-            silent.add(from);
+            unresponsive.add(from);
         }
         onTheirWay.computeIfAbsent(from, _ -> new AtomicInteger()).decrementAndGet();
     }

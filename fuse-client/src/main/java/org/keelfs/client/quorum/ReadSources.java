@@ -17,7 +17,7 @@ import org.keelfs.model.Payload;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.ValueRun;
-import org.keelfs.wire.SectorAnswer;
+import org.keelfs.wire.SectorOutcome;
 
 /**
  * Chooses the replicas to read from (DESIGN, "Near replicas"). Thread-safe; never blocks.
@@ -167,7 +167,7 @@ final class ReadSources {
      * @param answer the node's reply, or null if the request has failed
      */
     void onSettled(
-            NodeId node, RegisterRequest request, @Nullable SectorAnswer answer, long nowNs) {
+            NodeId node, RegisterRequest request, @Nullable SectorOutcome answer, long nowNs) {
         boolean answered = count(node, answer);
         if (request instanceof RegisterRequest.Read read) {
             synchronized (this) {
@@ -180,8 +180,8 @@ final class ReadSources {
     }
 
     /** Counts the bytes of a reply, and returns whether it contains values. */
-    boolean count(NodeId node, @Nullable SectorAnswer answer) {
-        if (!(answer instanceof SectorAnswer.Replied(RegisterReply.Values(var values)))) {
+    boolean count(NodeId node, @Nullable SectorOutcome answer) {
+        if (!(answer instanceof SectorOutcome.Replied(RegisterReply.Values(var values)))) {
             return false;
         }
         long sum = 0;

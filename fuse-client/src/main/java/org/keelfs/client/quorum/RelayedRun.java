@@ -25,7 +25,7 @@ record RelayedRun(
         RegisterRequest.Write write,
         Map<NodeId, PushTag> tags,
         SequencedMap<NodeId, NodeLink> links,
-        AnswerSink sink) {
+        ReplySink sink) {
     List<NodeId> replicas() {
         return List.copyOf(links.keySet());
     }

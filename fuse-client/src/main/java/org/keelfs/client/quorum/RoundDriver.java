@@ -20,7 +20,7 @@ import org.keelfs.register.RoundEffects;
 import org.keelfs.register.SealRound;
 import org.keelfs.register.WriteRound;
 import org.keelfs.replicaset.CatchUp;
-import org.keelfs.wire.SectorAnswer;
+import org.keelfs.wire.SectorOutcome;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -32,7 +32,7 @@ import org.slf4j.LoggerFactory;
  *
  * @param <O> the round's outcome
  */
-final class RoundDriver<O> implements AnswerSink {
+final class RoundDriver<O> implements ReplySink {
     private static final Logger LOG = LoggerFactory.getLogger(RoundDriver.class);
 
     /**
@@ -136,15 +136,15 @@ final class RoundDriver<O> implements AnswerSink {
 
     @Override
     public void onAnswer(
-            NodeId from, RegisterRequest request, SectorAnswer answer, PayloadBuffer frame) {
+            NodeId from, RegisterRequest request, SectorOutcome answer, PayloadBuffer frame) {
         // An expired capability is not a refusal, because a new one arrives when a metadata server
         // responds.
         chunk.onSettled(
-                from, !(answer instanceof SectorAnswer.CapabilityRefused && chunk.isExpired()));
+                from, !(answer instanceof SectorOutcome.CapabilityRefused && chunk.isExpired()));
         chunk.nodes().sources().onSettled(from, request, answer, System.nanoTime());
         chunk.nodes().missed().onSettled(from, request, answer, isSettledBySeal(answer));
         switch (answer) {
-            case SectorAnswer.Replied(RegisterReply reply) ->
+            case SectorOutcome.Replied(RegisterReply reply) ->
                     enter(
                             (r, out) -> {
                                 if (reply instanceof RegisterReply.Values && !finished) {
@@ -154,7 +154,7 @@ final class RoundDriver<O> implements AnswerSink {
                                 inFlight.remove(from, request);
                                 r.onReply(from, request, reply, roundTimeNs(), out);
                             });
-            case SectorAnswer.CapabilityRefused _ -> {
+            case SectorOutcome.CapabilityRefused _ -> {
                 chunk.askServer();
                 fail(from, request);
             }
@@ -175,9 +175,9 @@ final class RoundDriver<O> implements AnswerSink {
      * write. The server repairs a shared device with a fresh epoch, so counting the STALE replies
      * that follow would make each repair cause the next one.
      */
-    private boolean isSettledBySeal(SectorAnswer answer) {
+    private boolean isSettledBySeal(SectorOutcome answer) {
         return chunk.grant().mode() == ChunkGrant.Mode.SHARED
-                && answer instanceof SectorAnswer.Replied(RegisterReply.Stale _);
+                && answer instanceof SectorOutcome.Replied(RegisterReply.Stale _);
     }
 
     private void fail(NodeId from, RegisterRequest request) {

@@ -252,8 +252,8 @@ final class SharedChunks {
         position.ended = chunk.epoch(); // A session seals an epoch once (R3).
         try {
             SealOutcome outcome = opener.seal(chunk, layout).get();
-            if (outcome instanceof QuorumLost(var silent)) {
-                warnOfNoMajority(chunk, silent);
+            if (outcome instanceof QuorumLost(var unresponsive)) {
+                warnOfNoMajority(chunk, unresponsive);
             }
             return outcome instanceof SealOutcome.Sealed;
         } catch (ExecutionException e) {
@@ -261,9 +261,12 @@ final class SharedChunks {
         }
     }
 
-    void warnOfNoMajority(OpenChunk chunk, List<NodeId> silent) {
+    void warnOfNoMajority(OpenChunk chunk, List<NodeId> unresponsive) {
         parts.nodes()
-                .warn(chunk.id() + " waits for a majority; " + parts.nodes().whyNoMajority(silent));
+                .warn(
+                        chunk.id()
+                                + " waits for a majority; "
+                                + parts.nodes().whyNoMajority(unresponsive));
     }
 
     /** The size of the device at the server, bytes. 0 if the device is not shared any more. */

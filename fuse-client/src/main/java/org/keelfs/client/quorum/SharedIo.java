@@ -212,8 +212,8 @@ public final class SharedIo {
     }
 
     private void beforeRetry(OpenChunk chunk, Object outcome) {
-        if (outcome instanceof QuorumLost(var silent)) {
-            chunks.warnOfNoMajority(chunk, silent);
+        if (outcome instanceof QuorumLost(var unresponsive)) {
+            chunks.warnOfNoMajority(chunk, unresponsive);
             // Unreachable replicas alone are no reason for a new epoch, because this host may be
             // the one that is cut off.
             if (chunk.hasReplicaBehind()) {

@@ -25,7 +25,7 @@ import org.keelfs.wire.GarbledFrameException;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.PushTags;
 import org.keelfs.wire.RegisterCodec;
-import org.keelfs.wire.SectorAnswer;
+import org.keelfs.wire.SectorOutcome;
 import org.keelfs.wire.proto.NodeProto.PushTag;
 import org.keelfs.wire.proto.NodeProto.SectorBatchReply;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
@@ -119,7 +119,7 @@ public final class WriteRelay {
             Function<NodeId, SignedCapability> capabilities,
             RegisterRequest.Write write,
             Collection<NodeId> to,
-            AnswerSink sink) {
+            ReplySink sink) {
         if (!(write.payload() instanceof PayloadBuffer bytes)
                 || bytes.length() < MessageLimits.PUSH_BYTES_MIN) {
             return List.of();
@@ -145,7 +145,7 @@ public final class WriteRelay {
         boolean shunned =
                 shunnedNs.get(node) instanceof Long sinceNs
                         && System.nanoTime() - sinceNs < TimeUnit.SECONDS.toNanos(SHUNNED_S);
-        return !shunned && !nodes.isOnThisHost(node) && !nodes.isSilent(node);
+        return !shunned && !nodes.isOnThisHost(node) && !nodes.isUnresponsive(node);
     }
 
     private boolean isWorthIt(List<NodeId> replicas, int bytes) {
@@ -256,7 +256,7 @@ public final class WriteRelay {
     }
 
     /** Decodes a node's reply, or returns null if the node has not performed the write. */
-    private @Nullable SectorAnswer answerOf(
+    private @Nullable SectorOutcome answerOf(
             RpcReply reply, NodeId relay, RelayedRun run, NodeId node) {
         try {
             SectorBatchReply batch = reply.decode(SectorBatchReply.parser());

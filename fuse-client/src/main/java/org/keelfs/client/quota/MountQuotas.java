@@ -18,7 +18,7 @@ import org.keelfs.client.cache.CachedInode;
 import org.keelfs.client.inode.InodeReader;
 import org.keelfs.client.inode.InodeUse;
 import org.keelfs.client.meta.MetadataSession;
-import org.keelfs.client.quota.QuotaLedger.Room;
+import org.keelfs.client.quota.QuotaLedger.QuotaBalance;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
 import org.keelfs.model.FileSize;
@@ -56,19 +56,19 @@ public final class MountQuotas {
 
     private final MetadataSession session;
     private final InodeReader reader;
-    private final UnsentUsage unsent;
-    private final QuotaReservations rooms;
+    private final PendingUsage pendingChanges;
+    private final QuotaReservations reservations;
 
     public MountQuotas(
             MetadataSession session,
             InodeReader reader,
-            UnsentUsage unsent,
+            PendingUsage pendingChanges,
             Function<InodeId, String> paths) {
         this.session = session;
         this.reader = reader;
-        this.unsent = unsent;
-        this.rooms = new QuotaReservations(session, unsent, paths);
-        session.news().onQuotaChange(rooms::onQuotaChange);
+        this.pendingChanges = pendingChanges;
+        this.reservations = new QuotaReservations(session, pendingChanges, paths);
+        session.news().onQuotaChange(reservations::onQuotaChange);
     }
 
     private boolean areAbsent() {
@@ -93,11 +93,12 @@ public final class MountQuotas {
         long blocks = Usage.blocksOf(size) - Usage.blocksOf(file.size());
         return blocks <= 0 || !file.isRegular()
                 ? Reservation.none()
-                : rooms.reserveGrowth(call, searchOf(call, file), new Usage(blocks, 0));
+                : reservations.reserveGrowth(call, searchOf(call, file), new Usage(blocks, 0));
     }
 
     private QuotaReservations.Search searchOf(Call call, Attributes file) {
-        return anew -> rooms.find(call, file.inode(), owners(file.uid(), file.gid()), anew).all();
+        return anew ->
+                reservations.find(call, file.inode(), owners(file.uid(), file.gid()), anew).all();
     }
 
     /**
@@ -137,7 +138,7 @@ public final class MountQuotas {
     private Reservation extend(Call call, InodeId inode, int files) {
         return files <= 0
                 ? Reservation.none()
-                : rooms.reserve(
+                : reservations.reserve(
                         call, searchOf(call, reader.attributes(call, inode)), new Usage(0, files));
     }
 
@@ -164,8 +165,8 @@ public final class MountQuotas {
             long end =
                     new Usage(
                                     Usage.blocksOf(file.size())
-                                            + rooms.ledger.blocksLeft(
-                                                    searchOf(call, file).rooms(false)),
+                                            + reservations.ledger.blocksLeft(
+                                                    searchOf(call, file).reservations(false)),
                                     0)
                             .bytes();
             if (end <= at) {
@@ -178,11 +179,11 @@ public final class MountQuotas {
 
     /** Runs a call that creates an inode in this directory, if the quotas allow it. */
     public Attributes create(Call call, InodeId parent, Supplier<Attributes> creation) {
-        try (Reservation room = newInode(call, parent)) {
+        try (Reservation headroom = newInode(call, parent)) {
             Attributes made = creation.get();
-            room.use();
+            headroom.use();
             if (!areAbsent() && made.linkCount() > 0) {
-                rooms.ledger.onMade(parent, made);
+                reservations.ledger.onMade(parent, made);
             }
             return made;
         }
@@ -192,20 +193,20 @@ public final class MountQuotas {
     public Reservation newInode(Call call, InodeId parent) {
         return areAbsent()
                 ? Reservation.none()
-                : rooms.reserve(call, anew -> ofNew(call, parent, anew), ONE_FILE);
+                : reservations.reserve(call, anew -> ofNew(call, parent, anew), ONE_FILE);
     }
 
-    private List<Room> ofNew(Call call, InodeId parent, boolean anew) {
+    private List<QuotaBalance> ofNew(Call call, InodeId parent, boolean anew) {
         Caller caller = call.caller();
         QuotaLedger.Found found =
-                rooms.find(call, parent, owners(caller.uid(), caller.gid()), anew);
+                reservations.find(call, parent, owners(caller.uid(), caller.gid()), anew);
         Integer gid = found.scope().inheritedGid();
         if (reader.cached(parent) instanceof CachedInode known) {
             gid = (known.attributes().mode() & Modes.SETGID) == 0 ? null : known.attributes().gid();
         }
         return (gid == null || gid == caller.gid()
                         ? found
-                        : rooms.find(call, parent, owners(caller.uid(), gid), anew))
+                        : reservations.find(call, parent, owners(caller.uid(), gid), anew))
                 .all();
     }
 
@@ -227,9 +228,9 @@ public final class MountQuotas {
         gained.removeAll(owners(now.uid(), now.gid()));
         return gained.isEmpty()
                 ? Reservation.none()
-                : rooms.reserve(
+                : reservations.reserve(
                         call,
-                        anew -> rooms.find(call, inode, gained, anew).ofOwners(),
+                        anew -> reservations.find(call, inode, gained, anew).ofOwners(),
                         Usage.of(now));
     }
 
@@ -263,23 +264,23 @@ public final class MountQuotas {
                     return all;
                 };
         Usage amount = Usage.ZERO;
-        if (!gained.rooms(false).isEmpty()) {
+        if (!gained.reservations(false).isEmpty()) {
             Usage freed =
                     replaced != null && (replaced.isDirectory() || replaced.linkCount() == 1)
                             ? withTree(call, replaced)
                             : Usage.ZERO;
             amount = withTree(call, moved).minus(freed).max(Usage.ZERO);
         }
-        Reservation room = rooms.reserve(call, gained, amount);
+        Reservation headroom = reservations.reserve(call, gained, amount);
         // Other mounts may add any amount to the tree between the usage query and the move.
         boolean needsServer =
-                room.needsServer() || (moved.isDirectory() && !amount.equals(Usage.ZERO));
+                headroom.needsServer() || (moved.isDirectory() && !amount.equals(Usage.ZERO));
         return new Reservation(
                 used -> {
                     if (used) {
-                        rooms.onMoved(moved);
+                        reservations.onMoved(moved);
                     }
-                    room.end(used);
+                    headroom.end(used);
                 },
                 needsServer);
     }
@@ -295,24 +296,24 @@ public final class MountQuotas {
             return Reservation.none();
         }
         boolean isLarge = file.size() > SMALL_BYTES;
-        if (isLarge && unsent.writeBacks().isIncomplete(file.inode())) {
+        if (isLarge && pendingChanges.writeBacks().isIncomplete(file.inode())) {
             call.beforeWait(WaitRank.SERVER);
-            unsent.trySend(file.inode());
+            pendingChanges.trySend(file.inode());
         }
         return new Reservation(
                 used -> {
                     if (used) {
-                        rooms.onMoved(file);
+                        reservations.onMoved(file);
                         if (isLarge) {
-                            rooms.ledger.forgetAnswers();
+                            reservations.ledger.forgetAnswers();
                         }
                     }
                 },
                 false);
     }
 
-    private List<Room> above(Call call, InodeId inode, boolean anew) {
-        return rooms.find(call, inode, List.of(), anew).scope().rooms();
+    private List<QuotaBalance> above(Call call, InodeId inode, boolean anew) {
+        return reservations.find(call, inode, List.of(), anew).scope().reservations();
     }
 
     private Usage withTree(Call call, Attributes inode) {
@@ -327,8 +328,8 @@ public final class MountQuotas {
      */
     private Usage below(Call call, InodeId directory) {
         call.beforeWait(WaitRank.SERVER);
-        rooms.send(true, false);
-        RoomReply reply = rooms.ask(directory, List.of());
+        reservations.send(true, false);
+        RoomReply reply = reservations.ask(directory, List.of());
         if (reply.getErrno() != 0) {
             throw new FsException(Errno.of(reply.getErrno()));
         }
@@ -349,11 +350,11 @@ public final class MountQuotas {
             return whole;
         }
         call.beforeWait(WaitRank.SERVER);
-        rooms.send(false, false);
+        reservations.send(false, false);
         var size = new Usage(whole.blocks(), whole.inodes());
         var left = new Usage(whole.blocksFree(), whole.inodesFree());
         var tightest = Usage.UNLIMITED;
-        for (QuotaValue quota : rooms.ask(inode, List.of()).getQuotasList()) {
+        for (QuotaValue quota : reservations.ask(inode, List.of()).getQuotasList()) {
             Usage limit = QuotaCodec.decode(quota.getLimit());
             Usage free = limit.minus(QuotaCodec.decode(quota.getUsed())).max(Usage.ZERO);
             boolean byBlocks =

@@ -38,7 +38,8 @@ final class QuotaLedger {
 
     private static final Usage ALLOWANCE = QuotaRow.MOUNT_ALLOWANCE;
 
-    private final Map<QuotaAccount, Room> rooms = BoundedMap.lru(2 * QuotaRow.COUNT_MAX);
+    private final Map<QuotaAccount, QuotaBalance> reservations =
+            BoundedMap.lru(2 * QuotaRow.COUNT_MAX);
     private final Map<InodeId, Scope> ofInode = BoundedMap.lru(SCOPES_MAX);
     private final Map<QuotaAccount, Scope> ofOwner = BoundedMap.lru(SCOPES_MAX);
 
@@ -55,7 +56,7 @@ final class QuotaLedger {
     /**
      * The headroom accounting of one quota. This mount's amounts are cumulative since its start.
      */
-    static final class Room {
+    static final class QuotaBalance {
         final QuotaAccount account;
         private Usage limit = Usage.UNLIMITED;
 
@@ -77,7 +78,7 @@ final class QuotaLedger {
         private long sentAt;
         private long askedAt;
 
-        private Room(QuotaAccount account) {
+        private QuotaBalance(QuotaAccount account) {
             this.account = account;
         }
 
@@ -104,7 +105,8 @@ final class QuotaLedger {
      *     reply was about
      * @param inheritedGid the gid of a directory with the setgid bit
      */
-    record Scope(List<Room> rooms, Age age, int levels, @Nullable Integer inheritedGid) {}
+    record Scope(
+            List<QuotaBalance> reservations, Age age, int levels, @Nullable Integer inheritedGid) {}
 
     /**
      * When a query was made, both as a time and as the total that this mount had requested to add
@@ -116,12 +118,12 @@ final class QuotaLedger {
     record Question(InodeId inode, List<QuotaAccount> owners, long askedAt, Age age) {}
 
     /** The quotas above an inode, and those of some owners. */
-    record Found(Scope scope, List<Room> ofOwners) {
-        List<Room> all() {
+    record Found(Scope scope, List<QuotaBalance> ofOwners) {
+        List<QuotaBalance> all() {
             if (ofOwners.isEmpty()) {
-                return scope.rooms;
+                return scope.reservations;
             }
-            var all = new ArrayList<>(scope.rooms);
+            var all = new ArrayList<>(scope.reservations);
             all.addAll(ofOwners);
             return all;
         }
@@ -137,13 +139,13 @@ final class QuotaLedger {
         if (scope == null || isOld(scope.age, nowNs)) {
             return null;
         }
-        List<Room> found = new ArrayList<>(0);
+        List<QuotaBalance> found = new ArrayList<>(0);
         for (QuotaAccount owner : owners) {
             Scope known = ofOwner.get(owner);
             if (known == null || isOld(known.age, nowNs)) {
                 return null;
             }
-            found.addAll(known.rooms);
+            found.addAll(known.reservations);
         }
         return new Found(scope, found);
     }
@@ -176,22 +178,25 @@ final class QuotaLedger {
      * Returns the quotas above an inode according to the last reply, however old, or null if there
      * is none.
      */
-    synchronized @Nullable List<Room> lastAbove(InodeId inode) {
-        return ofInode.get(inode) instanceof Scope scope ? scope.rooms : null;
+    synchronized @Nullable List<QuotaBalance> lastAbove(InodeId inode) {
+        return ofInode.get(inode) instanceof Scope scope ? scope.reservations : null;
     }
 
     synchronized Found onAnswer(Question question, int volume, RoomReply reply) {
-        List<Room> above = new ArrayList<>();
-        List<Room> owned = new ArrayList<>();
+        List<QuotaBalance> above = new ArrayList<>();
+        List<QuotaBalance> owned = new ArrayList<>();
         for (QuotaValue quota : reply.getQuotasList()) {
-            Room room = rooms.computeIfAbsent(QuotaCodec.account(volume, quota), Room::new);
-            if (question.askedAt > room.askedAt) {
-                room.askedAt = question.askedAt;
-                room.limit = QuotaCodec.decode(quota.getLimit());
-                room.used = QuotaCodec.decode(quota.getUsed());
-                room.included = room.sentAt < question.askedAt ? room.sent : room.included;
+            QuotaBalance headroom =
+                    reservations.computeIfAbsent(
+                            QuotaCodec.account(volume, quota), QuotaBalance::new);
+            if (question.askedAt > headroom.askedAt) {
+                headroom.askedAt = question.askedAt;
+                headroom.limit = QuotaCodec.decode(quota.getLimit());
+                headroom.used = QuotaCodec.decode(quota.getUsed());
+                headroom.included =
+                        headroom.sentAt < question.askedAt ? headroom.sent : headroom.included;
             }
-            (room.account.isOwner() ? owned : above).add(room);
+            (headroom.account.isOwner() ? owned : above).add(headroom);
         }
         var scope =
                 new Scope(
@@ -205,7 +210,9 @@ final class QuotaLedger {
                 ofOwner.put(
                         owner,
                         new Scope(
-                                owned.stream().filter(room -> room.account.equals(owner)).toList(),
+                                owned.stream()
+                                        .filter(headroom -> headroom.account.equals(owner))
+                                        .toList(),
                                 question.age,
                                 0,
                                 null));
@@ -222,7 +229,10 @@ final class QuotaLedger {
                     made.inode(),
                     made.isDirectory()
                             ? new Scope(
-                                    above.rooms, above.age, above.levels + 1, above.inheritedGid)
+                                    above.reservations,
+                                    above.age,
+                                    above.levels + 1,
+                                    above.inheritedGid)
                             : above);
         }
     }
@@ -242,7 +252,7 @@ final class QuotaLedger {
                     moved.inode(),
                     (_, old) ->
                             new Scope(
-                                    old.rooms,
+                                    old.reservations,
                                     new Age(old.age.askedNs - VALID_NS, old.age.grown),
                                     0,
                                     null));
@@ -264,21 +274,21 @@ final class QuotaLedger {
      * @param withinAllowance whether to refuse if this mount's additions that the server has not
      *     counted yet would exceed the allowance
      */
-    synchronized boolean tryReserve(List<Room> all, Usage amount, boolean withinAllowance) {
-        for (Room room : all) {
-            Usage wanted = room.limited(amount);
+    synchronized boolean tryReserve(List<QuotaBalance> all, Usage amount, boolean withinAllowance) {
+        for (QuotaBalance headroom : all) {
+            Usage wanted = headroom.limited(amount);
             // One large call cannot be split. It counts as half of the allowance, and is sent at
             // once.
             var counted =
                     new Usage(
                             Math.min(wanted.blocks(), ALLOWANCE.blocks() / 2),
                             Math.min(wanted.files(), ALLOWANCE.files() / 2));
-            if (!fits(wanted, room.left())
-                    || (withinAllowance && !fits(counted, ALLOWANCE.minus(room.uncounted())))) {
+            if (!fits(wanted, headroom.left())
+                    || (withinAllowance && !fits(counted, ALLOWANCE.minus(headroom.uncounted())))) {
                 return false;
             }
         }
-        all.forEach(room -> room.reserved = room.reserved.plus(amount));
+        all.forEach(headroom -> headroom.reserved = headroom.reserved.plus(amount));
         return true;
     }
 
@@ -292,8 +302,8 @@ final class QuotaLedger {
     }
 
     /** Releases a reservation without adding anything. */
-    synchronized void release(List<Room> all, Usage amount) {
-        all.forEach(room -> room.reserved = room.reserved.minus(amount));
+    synchronized void release(List<QuotaBalance> all, Usage amount) {
+        all.forEach(headroom -> headroom.reserved = headroom.reserved.minus(amount));
     }
 
     /**
@@ -302,13 +312,14 @@ final class QuotaLedger {
      *
      * @param reserved the part of the amount that the call still has reserved
      */
-    synchronized boolean onEnded(List<Room> all, Usage reserved, Usage amount, boolean isAdded) {
+    synchronized boolean onEnded(
+            List<QuotaBalance> all, Usage reserved, Usage amount, boolean isAdded) {
         release(all, reserved);
         boolean due = false;
-        for (Room room : all) {
-            room.added = isAdded ? room.added.plus(amount) : room.added;
-            Usage wanted = room.limited(amount);
-            Usage uncounted = room.uncounted();
+        for (QuotaBalance headroom : all) {
+            headroom.added = isAdded ? headroom.added.plus(amount) : headroom.added;
+            Usage wanted = headroom.limited(amount);
+            Usage uncounted = headroom.uncounted();
             due |=
                     (wanted.blocks() > 0 && uncounted.blocks() >= ALLOWANCE.blocks() / 2)
                             || (wanted.files() > 0 && uncounted.files() >= ALLOWANCE.files() / 2);
@@ -317,9 +328,9 @@ final class QuotaLedger {
     }
 
     /** Returns the first quota without enough headroom for the amount, or null. */
-    synchronized @Nullable Room lacking(List<Room> all, Usage amount) {
+    synchronized @Nullable QuotaBalance lacking(List<QuotaBalance> all, Usage amount) {
         return all.stream()
-                .filter(room -> !fits(room.limited(amount), room.left()))
+                .filter(headroom -> !fits(headroom.limited(amount), headroom.left()))
                 .findFirst()
                 .orElse(null);
     }
@@ -328,21 +339,26 @@ final class QuotaLedger {
      * Returns whether the quota lacks the headroom even if the server's figure already includes all
      * additions of this mount.
      */
-    synchronized boolean surelyLacks(Room room, Usage amount) {
-        return !fits(room.limited(amount), room.limit.minus(room.used).minus(room.reserved));
+    synchronized boolean surelyLacks(QuotaBalance headroom, Usage amount) {
+        return !fits(
+                headroom.limited(amount),
+                headroom.limit.minus(headroom.used).minus(headroom.reserved));
     }
 
     /** Returns the number of blocks left in the tightest of these quotas. */
-    synchronized long blocksLeft(List<Room> all) {
+    synchronized long blocksLeft(List<QuotaBalance> all) {
         return Math.max(
                 0,
-                all.stream().mapToLong(room -> room.left().blocks()).min().orElse(Usage.NO_LIMIT));
+                all.stream()
+                        .mapToLong(headroom -> headroom.left().blocks())
+                        .min()
+                        .orElse(Usage.NO_LIMIT));
     }
 
     // ---- sending ----
 
-    synchronized boolean hasUnsentBlocks(List<Room> all) {
-        return all.stream().anyMatch(room -> room.added.blocks() != room.sent.blocks());
+    synchronized boolean hasPendingBlocks(List<QuotaBalance> all) {
+        return all.stream().anyMatch(headroom -> headroom.added.blocks() != headroom.sent.blocks());
     }
 
     /**
@@ -351,22 +367,24 @@ final class QuotaLedger {
      *
      * @param withSizes false if only the command queue is sent, without file sizes
      */
-    synchronized Map<Room, Usage> beforeSending(boolean withSizes) {
-        Map<Room, Usage> sending = new IdentityHashMap<>();
-        for (Room room : rooms.values()) {
-            if (!room.added.equals(room.sent)) {
-                sending.put(room, withSizes ? room.added : new Usage(0, room.added.files()));
+    synchronized Map<QuotaBalance, Usage> beforeSending(boolean withSizes) {
+        Map<QuotaBalance, Usage> sending = new IdentityHashMap<>();
+        for (QuotaBalance headroom : reservations.values()) {
+            if (!headroom.added.equals(headroom.sent)) {
+                sending.put(
+                        headroom,
+                        withSizes ? headroom.added : new Usage(0, headroom.added.files()));
             }
         }
         return sending;
     }
 
-    synchronized void onSent(Map<Room, Usage> sent) {
+    synchronized void onSent(Map<QuotaBalance, Usage> sent) {
         long now = ++clock;
         sent.forEach(
-                (room, amount) -> {
-                    room.sent = room.sent.max(amount);
-                    room.sentAt = now;
+                (headroom, amount) -> {
+                    headroom.sent = headroom.sent.max(amount);
+                    headroom.sentAt = now;
                 });
     }
 }

@@ -15,7 +15,7 @@ import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.quota.QuotaLedger.Found;
-import org.keelfs.client.quota.QuotaLedger.Room;
+import org.keelfs.client.quota.QuotaLedger.QuotaBalance;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.rpc.Rpcs;
@@ -44,7 +44,7 @@ final class QuotaReservations {
 
     final QuotaLedger ledger = new QuotaLedger();
     private final MetadataSession session;
-    private final UnsentUsage unsent;
+    private final PendingUsage pendingChanges;
     private final Function<InodeId, String> paths;
 
     /**
@@ -63,14 +63,14 @@ final class QuotaReservations {
          * @param anew whether to query the server even if a reply is cached; the thread may then
          *     block
          */
-        List<Room> rooms(boolean anew);
+        List<QuotaBalance> reservations(boolean anew);
     }
 
     QuotaReservations(
-            MetadataSession session, UnsentUsage unsent, Function<InodeId, String> paths) {
+            MetadataSession session, PendingUsage pendingChanges, Function<InodeId, String> paths) {
         this.paths = paths;
         this.session = session;
-        this.unsent = unsent;
+        this.pendingChanges = pendingChanges;
     }
 
     Found find(Call call, InodeId inode, List<QuotaAccount> owners, boolean anew) {
@@ -82,9 +82,9 @@ final class QuotaReservations {
             call.beforeWait(WaitRank.SERVER);
         }
         // If the query fails, no quota applies, because the call itself will meet the same error.
-        List<Room> before = ledger.lastAbove(inode);
+        List<QuotaBalance> before = ledger.lastAbove(inode);
         Found found = learn(inode, owners);
-        if (before != null && !before.containsAll(found.scope().rooms())) {
+        if (before != null && !before.containsAll(found.scope().reservations())) {
             // The inode has come under a quota, and the ledger lacks what this mount has added to
             // it.
             send(true, false);
@@ -100,7 +100,7 @@ final class QuotaReservations {
 
     RoomReply ask(InodeId inode, List<QuotaAccount> owners) {
         if (lastMoved instanceof InodeId moved) {
-            unsent.writer().awaitDecided(moved);
+            pendingChanges.writer().awaitDecided(moved);
         }
         var request = RoomRequest.newBuilder().setInode(inode.value());
         for (QuotaAccount owner : owners) {
@@ -113,7 +113,7 @@ final class QuotaReservations {
         RoomReply reply = call(request);
         if (reply.getErrno() != 0) {
             // The command that creates the inode or sets its owner may still be queued.
-            unsent.writer().drain();
+            pendingChanges.writer().drain();
             reply = call(request);
         }
         if (reply.getErrno() == 0 && !reply.getHasQuotas()) {
@@ -146,28 +146,28 @@ final class QuotaReservations {
 
     private Reservation reserve(Call call, Search search, Usage amount, boolean isGrowth) {
         ledger.onWanted(amount);
-        boolean isLarge = QuotaLedger.isLarge(amount) && !search.rooms(false).isEmpty();
+        boolean isLarge = QuotaLedger.isLarge(amount) && !search.reservations(false).isEmpty();
         if (isLarge) {
             // A server of release 0.2.0 does not check the command against quotas, so the figures
             // must be fresh.
             call.beforeWait(WaitRank.SERVER);
-            var _ = search.rooms(true);
+            var _ = search.reservations(true);
         }
         boolean hasFreed = false;
         for (int round = 0; ; round++) {
-            List<Room> rooms = search.rooms(round > 0);
-            if (rooms.isEmpty()) {
+            List<QuotaBalance> reservations = search.reservations(round > 0);
+            if (reservations.isEmpty()) {
                 return Reservation.none();
             }
-            if (ledger.tryReserve(rooms, amount, round < ROUNDS_MAX)) {
+            if (ledger.tryReserve(reservations, amount, round < ROUNDS_MAX)) {
                 return isLarge
-                        ? ofLargeCall(search, rooms, amount, isGrowth)
+                        ? ofLargeCall(search, reservations, amount, isGrowth)
                         : new Reservation(
-                                used -> onEnded(search, rooms, amount, amount, used), false);
+                                used -> onEnded(search, reservations, amount, amount, used), false);
             }
             call.beforeWait(WaitRank.FILE);
             var unfinished = new ArrayList<>(growing);
-            Room lacking = ledger.lacking(rooms, amount);
+            QuotaBalance lacking = ledger.lacking(reservations, amount);
             boolean lacks = lacking != null && ledger.surelyLacks(lacking, amount);
             unfinished.addAll(growing);
             if (lacking != null
@@ -178,7 +178,7 @@ final class QuotaReservations {
             }
             unfinished.forEach(this::await);
             hasFreed = lacking != null;
-            send(amount.blocks() > 0 && ledger.hasUnsentBlocks(rooms), hasFreed);
+            send(amount.blocks() > 0 && ledger.hasPendingBlocks(reservations), hasFreed);
         }
     }
 
@@ -190,17 +190,18 @@ final class QuotaReservations {
      * check.
      */
     private Reservation ofLargeCall(
-            Search search, List<Room> rooms, Usage amount, boolean isGrowth) {
+            Search search, List<QuotaBalance> reservations, Usage amount, boolean isGrowth) {
         if (!isGrowth) {
-            ledger.release(rooms, amount);
-            return new Reservation(used -> onEnded(search, rooms, Usage.ZERO, amount, used), true);
+            ledger.release(reservations, amount);
+            return new Reservation(
+                    used -> onEnded(search, reservations, Usage.ZERO, amount, used), true);
         }
         var ended = new CompletableFuture<Void>();
         growing.add(ended);
         return new Reservation(
                 used -> {
                     try {
-                        onEnded(search, rooms, amount, amount, used);
+                        onEnded(search, reservations, amount, amount, used);
                     } finally {
                         growing.remove(ended);
                         ended.complete(null);
@@ -218,15 +219,19 @@ final class QuotaReservations {
      * used up, so that applications seldom wait.
      */
     private void onEnded(
-            Search search, List<Room> rooms, Usage reserved, Usage amount, boolean used) {
-        if (ledger.onEnded(rooms, reserved, amount, used)
+            Search search,
+            List<QuotaBalance> reservations,
+            Usage reserved,
+            Usage amount,
+            boolean used) {
+        if (ledger.onEnded(reservations, reserved, amount, used)
                 && !session.isClosed()
                 && sendingAhead.compareAndSet(false, true)) {
             session.execute(
                     () -> {
                         try {
                             send(amount.blocks() > 0, false);
-                            var _ = search.rooms(true);
+                            var _ = search.reservations(true);
                         } catch (FsException e) {
                             LOG.debug("The usage is sent later: {}", e.getMessage());
                         } finally {
@@ -236,10 +241,10 @@ final class QuotaReservations {
         }
     }
 
-    /** Calls {@link UnsentUsage#send}, and records in the ledger what was sent. */
+    /** Calls {@link PendingUsage#send}, and records in the ledger what was sent. */
     void send(boolean withSizes, boolean withRemoved) {
-        Map<Room, Usage> sending = ledger.beforeSending(withSizes);
-        unsent.send(withSizes, withRemoved);
+        Map<QuotaBalance, Usage> sending = ledger.beforeSending(withSizes);
+        pendingChanges.send(withSizes, withRemoved);
         ledger.onSent(sending);
     }
 

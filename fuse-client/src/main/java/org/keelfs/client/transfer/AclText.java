@@ -25,7 +25,7 @@ final class AclText {
     private static final List<String> TAGS =
             List.of("user", "user", "group", "group", "mask", "other");
 
-    private record AclLine(int tag, int rights, int id) {}
+    private record AclLine(int tag, int permissions, int id) {}
 
     private AclText() {}
 
@@ -36,7 +36,7 @@ final class AclText {
         var text = new StringBuilder();
         while (in.hasRemaining()) {
             int index = Integer.numberOfTrailingZeros(in.getShort());
-            int rights = in.getShort();
+            int permissions = in.getShort();
             int id = in.getInt();
             String tag = TAGS.get(index);
             text.append(tag)
@@ -44,7 +44,7 @@ final class AclText {
                     .append(index == TAGS.indexOf(tag) ? "" : Integer.toUnsignedString(id))
                     .append(':');
             for (int i = 0; i < RIGHTS.length(); i++) {
-                text.append((rights & (4 >> i)) == 0 ? '-' : RIGHTS.charAt(i));
+                text.append((permissions & (4 >> i)) == 0 ? '-' : RIGHTS.charAt(i));
             }
             text.append('\n');
         }
@@ -68,7 +68,7 @@ final class AclText {
         lines.forEach(
                 line ->
                         out.putShort((short) line.tag())
-                                .putShort((short) line.rights())
+                                .putShort((short) line.permissions())
                                 .putInt(line.id()));
         return out.array();
     }
@@ -80,18 +80,18 @@ final class AclText {
                 fields.length >= 3 && TAGS.contains(fields[0]) && fields[2].matches("[r-][w-][x-]"),
                 Errno.EINVAL,
                 "an ACL cannot be read");
-        int rights = 0;
+        int permissions = 0;
         for (int i = 0; i < RIGHTS.length(); i++) {
-            rights |= fields[2].charAt(i) == '-' ? 0 : 4 >> i;
+            permissions |= fields[2].charAt(i) == '-' ? 0 : 4 >> i;
         }
         if (fields[1].isEmpty()) {
-            return new AclLine(1 << TAGS.indexOf(fields[0]), rights, NO_ID);
+            return new AclLine(1 << TAGS.indexOf(fields[0]), permissions, NO_ID);
         }
         String who = fields[fields.length > 3 ? 3 : 1];
         int id =
                 who.matches("[0-9]{1,10}")
                         ? (int) Long.parseLong(who)
                         : LocalFiles.idOf(who, fields[0].equals("group"));
-        return new AclLine(1 << TAGS.lastIndexOf(fields[0]), rights, id);
+        return new AclLine(1 << TAGS.lastIndexOf(fields[0]), permissions, id);
     }
 }

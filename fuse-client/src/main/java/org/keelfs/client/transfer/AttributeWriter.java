@@ -126,7 +126,7 @@ final class AttributeWriter {
         if (entry.xattrs().isEmpty() && (keepsOthers || present.isEmpty())) {
             return false;
         }
-        boolean _ = now.type() != FileType.SYMLINK && tree.openUp(now);
+        boolean _ = now.type() != FileType.SYMLINK && tree.grantOwnerAccess(now);
         var names =
                 new TreeSet<Name>(
                         Comparator.comparing(Xattrs::isAcl)

@@ -63,7 +63,7 @@ final class ExportHeader {
                             ? PREFIX + "move " + what + " " + EntryPath.escape(to.raw())
                             : PREFIX + "remove " + what);
         }
-        requireRoom(lines.stream().mapToLong(String::length).sum());
+        requireCapacity(lines.stream().mapToLong(String::length).sum());
         return lines;
     }
 
@@ -76,7 +76,7 @@ final class ExportHeader {
         return unreadable;
     }
 
-    private static void requireRoom(long bytes) {
+    private static void requireCapacity(long bytes) {
         if (bytes > BYTES_MAX) {
             throw new TransferException(
                     Errno.EIO,
@@ -105,7 +105,7 @@ final class ExportHeader {
             return;
         }
         bytes += line.length();
-        requireRoom(bytes);
+        requireCapacity(bytes);
         String[] words = line.split(" ", -1);
         switch (words.length < 2 ? "" : words[1] + words.length) {
             case "snapshot3" -> snapshot = words[2];

@@ -117,7 +117,7 @@ public record FileComparison(Volume tree, ChunkMapComparison chunks) {
     }
 
     /** Whether mode, owner and group are equal. */
-    static boolean hasSameRights(Attributes one, Attributes other) {
+    static boolean hasSamePermissions(Attributes one, Attributes other) {
         return one.mode() == other.mode() && one.uid() == other.uid() && one.gid() == other.gid();
     }
 
@@ -126,7 +126,7 @@ public record FileComparison(Volume tree, ChunkMapComparison chunks) {
         if (isUntouched(one, other)) {
             return true;
         }
-        return hasSameRights(one, other)
+        return hasSamePermissions(one, other)
                 && one.mtimeNs() == other.mtimeNs()
                 && hasSameXattrs(one, other);
     }

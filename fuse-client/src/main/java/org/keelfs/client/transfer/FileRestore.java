@@ -207,10 +207,10 @@ final class FileRestore {
 
     private void overwrite(Attributes old, Attributes now, EntryPath path) {
         files.access(call, old.inode(), Modes.READ);
-        boolean opened = tree.openUp(now);
+        boolean opened = tree.grantOwnerAccess(now);
         long handle = files.open(call, now.inode(), OpenFlags.WRITE_ONLY).handle();
         try {
-            if (!FileComparison.hasSameRights(old, now)) {
+            if (!FileComparison.hasSamePermissions(old, now)) {
                 // Restore the permissions first, so that the old contents are not exposed to the
                 // file's current readers.
                 setAttributesIfOwner(old, now.inode(), path);

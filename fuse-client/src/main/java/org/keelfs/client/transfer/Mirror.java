@@ -205,7 +205,7 @@ final class Mirror {
             leaving.forEach(old -> at(old.from(), () -> requireFits(old, force)));
             setState(OUT + step);
         }
-        boolean _ = tree.openUp(tree.attributes(tree.top()));
+        boolean _ = tree.grantOwnerAccess(tree.attributes(tree.top()));
         if (state().equals(OUT + step)) {
             InodeId stage = moves.isEmpty() ? tree.top() : tree.makeDirectories(staging);
             leaving.forEach(old -> at(old.from(), () -> takeOut(old, stage, staged.get(old))));
@@ -314,11 +314,11 @@ final class Mirror {
             return;
         }
         Attributes parent = tree.get(old.from().parent());
-        boolean _ = tree.openUp(parent);
+        boolean _ = tree.grantOwnerAccess(parent);
         if (staged == null) {
             tree.remove(parent.inode(), old.from().name(), old.isDirectory());
         } else {
-            boolean _ = found.isDirectory() && tree.openUp(found);
+            boolean _ = found.isDirectory() && tree.grantOwnerAccess(found);
             tree.files()
                     .rename(
                             tree.call(),
@@ -335,7 +335,7 @@ final class Mirror {
             InodeId parent = tree.top();
             for (EntryPath step : to.parent().steps()) {
                 parent = tree.makeDirectories(step);
-                boolean _ = tree.openUp(tree.attributes(parent));
+                boolean _ = tree.grantOwnerAccess(tree.attributes(parent));
             }
             tree.files().rename(tree.call(), stage, staged, parent, to.name(), 0);
         }
@@ -372,7 +372,7 @@ final class Mirror {
     private void setState(String state) {
         sync.run();
         Attributes top = tree.attributes(tree.top());
-        boolean opened = tree.openUp(top);
+        boolean opened = tree.grantOwnerAccess(top);
         if (state.isEmpty()) {
             tree.files().removeXattr(tree.call(), top.inode(), Xattrs.IMPORT_STATE);
         } else {

@@ -79,7 +79,7 @@ final class Pruner {
         Deque<EntryPath> directories = new ArrayDeque<>();
         TreeWalk walk = top.walk(top.attributes(top.top()), report::onFailure);
         while (walk.next() instanceof TreeWalk.Visit(EntryPath path, Attributes file)) {
-            boolean _ = file.isDirectory() && top.openUp(file);
+            boolean _ = file.isDirectory() && top.grantOwnerAccess(file);
             if (!path.isTop() && goes.test(path)) {
                 if (file.isDirectory()) {
                     directories.push(path);

@@ -117,7 +117,8 @@ public final class RestorePreview {
      */
     private boolean isSame(Attributes then, Attributes now) {
         if (then.isDirectory() && now.isDirectory()) {
-            return FileComparison.hasSameRights(then, now) && comparison.hasSameXattrs(then, now);
+            return FileComparison.hasSamePermissions(then, now)
+                    && comparison.hasSameXattrs(then, now);
         }
         return isLinkedAlike(then, now)
                 && isLinkedAlike(now, then)

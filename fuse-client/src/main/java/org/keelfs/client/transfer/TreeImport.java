@@ -159,7 +159,7 @@ public final class TreeImport {
 
     private Volume target() {
         FsException.require(
-                volume.files().rights().role() != VolumeRole.READER,
+                volume.files().privileges().role() != VolumeRole.READER,
                 Errno.EROFS,
                 "you may only read this volume");
         try {

@@ -166,7 +166,7 @@ public final class TreeRestore implements AutoCloseable {
                         .attributes()
                         .inode();
         files.setAttributesIfOwner(then, made, name.path());
-        boolean _ = live.openUp(live.attributes(made));
+        boolean _ = live.grantOwnerAccess(live.attributes(made));
         directories.put(made, new DirectoryPair(then, made, name.path()));
         return made;
     }

@@ -254,7 +254,7 @@ final class TreeWriter implements AutoCloseable {
         InodeId parent = parentOf(path);
         Attributes old = path.isTop() ? tree.attributes(parent) : tree.find(parent, path.name());
         if (old != null && old.isDirectory()) {
-            boolean _ = tree.openUp(old);
+            boolean _ = tree.grantOwnerAccess(old);
             return old.inode();
         }
         if (old != null) {

@@ -17,7 +17,7 @@ import org.keelfs.client.inode.InodeAccess;
 import org.keelfs.client.inode.InodeReader;
 import org.keelfs.client.inode.InodeUse;
 import org.keelfs.client.inode.OwnedFile;
-import org.keelfs.client.inode.Unsent;
+import org.keelfs.client.inode.PendingAttributes;
 import org.keelfs.client.inode.WriteBacks;
 import org.keelfs.client.kernel.KernelAttributes;
 import org.keelfs.client.kernel.TruncateBarrier;
@@ -68,7 +68,7 @@ final class AttributeOperations {
     private final FreeSpace freeSpace;
     private final KernelCache kernel;
     private final int chunkBytes;
-    final TruncateBarrier truncateBarrier;
+    final TruncateBarrier truncationCount;
 
     AttributeOperations(
             VfsParts parts,
@@ -94,7 +94,7 @@ final class AttributeOperations {
         this.reader = parts.reader();
         this.writeBacks = writeBacks;
         this.chunkBytes = chunkBytes;
-        this.truncateBarrier = new TruncateBarrier(leases.deadlines());
+        this.truncationCount = new TruncateBarrier(leases.deadlines());
     }
 
     /** Returns the attributes for the reply to GETATTR. See {@link KernelAttributes#forReply}. */
@@ -107,16 +107,16 @@ final class AttributeOperations {
 
     private Attributes get(Call call, InodeId inode) {
         Attributes now = reader.attributes(call, inode);
-        return truncateBarrier.await(call, inode) ? reader.attributes(call, inode) : now;
+        return truncationCount.await(call, inode) ? reader.attributes(call, inode) : now;
     }
 
     Attributes set(Call call, InodeId inode, AttributeChange change) {
         try {
             return change(call, inode, change);
         } finally {
-            boolean changesRights =
+            boolean changesPermissions =
                     change.mode() != null || change.uid() != null || change.gid() != null;
-            if (changesRights && states.ifPresent(inode) instanceof FileState state) {
+            if (changesPermissions && states.ifPresent(inode) instanceof FileState state) {
                 state.inKernel.onOutdated();
             }
         }
@@ -128,9 +128,9 @@ final class AttributeOperations {
         }
         Long size = change.size();
         if (size == null) {
-            try (Reservation room = quotas.chown(call, inode, change.uid(), change.gid())) {
-                Attributes changed = setOrRemoved(call, inode, change, room.needsServer());
-                room.use();
+            try (Reservation headroom = quotas.chown(call, inode, change.uid(), change.gid())) {
+                Attributes changed = setOrRemoved(call, inode, change, headroom.needsServer());
+                headroom.use();
                 return changed;
             }
         }
@@ -142,7 +142,7 @@ final class AttributeOperations {
                 return setSize(call, use, size, change);
             }
         }
-        return truncateBarrier.run(
+        return truncationCount.run(
                 call,
                 inode,
                 () -> {
@@ -185,22 +185,23 @@ final class AttributeOperations {
 
     private Attributes setSize(Call call, InodeUse use, long size, AttributeChange change) {
         Attributes known = use.attributes(call);
-        try (Reservation room = quotas.grow(call, use, size);
+        try (Reservation headroom = quotas.grow(call, use, size);
                 FileState state = access.lock(call, use.inode())) {
             locks.check(change.handle());
             writers.beforeWrite(call, state);
             OwnedFile file = state.owned();
             Attributes resized;
-            boolean mayDecide = known.flags() == 0 && change.isLikeWrite() && !room.needsServer();
+            boolean mayDecide =
+                    known.flags() == 0 && change.isLikeWrite() && !headroom.needsServer();
             if (mayDecide && grow(state, size, change)) {
                 resized = reader.overlay(known);
             } else {
                 call.beforeWait(WaitRank.SERVER);
                 resize(state, size);
-                resized = apply(call, state, change, room.needsServer());
+                resized = apply(call, state, change, headroom.needsServer());
             }
             file.wasTruncated = true;
-            room.use();
+            headroom.use();
             return resized;
         }
     }
@@ -334,7 +335,7 @@ final class AttributeOperations {
     private @Nullable Attributes tryApply(Call call, FileState state, AttributeChange change) {
         Long size = change.size();
         boolean mayDecide = size == null || (size == 0 && mayEmptyHere(state));
-        if (!mayDecide || state.isSending() || hasUnsentKill(state)) {
+        if (!mayDecide || state.isSending() || hasPendingKill(state)) {
             return null;
         }
         try (InodeAccess.Section _ = size == null ? null : access.resize(state)) {
@@ -379,15 +380,16 @@ final class AttributeOperations {
         return reader.overlay(attributes);
     }
 
-    private static boolean hasUnsentKill(FileState state) {
+    private static boolean hasPendingKill(FileState state) {
         OwnedFile file = state.ownedOrNull();
-        return file != null && file.hasUnsentKill();
+        return file != null && file.hasPendingKill();
     }
 
     private Attributes submit(
             Call call, FileState state, AttributeChange change, boolean checksQuota) {
         List<IssuedCommand> commands = new ArrayList<>(2);
-        Unsent kill = hasUnsentKill(state) ? state.owned().takeKill() : Unsent.NOTHING;
+        PendingAttributes kill =
+                hasPendingKill(state) ? state.owned().takeKill() : PendingAttributes.NOTHING;
         if (kill.killSuidGid()) {
             commands.add(writeBacks.command(state.inode, kill));
         }
@@ -398,7 +400,7 @@ final class AttributeOperations {
             List<CommandOutcome> outcomes =
                     change.size() == null
                             ? writer.submitOwned(call.job(), commands)
-                            : writer.submitToTheEnd(call.job(), commands, Call::answerEarly);
+                            : writer.submitUninterruptibly(call.job(), commands, Call::answerEarly);
             attributes = outcomes.getLast().orThrow().inodeOrThrow();
         } catch (FsException e) {
             state.putBack(kill); // Clearing the bits twice does no harm.
@@ -455,7 +457,7 @@ final class AttributeOperations {
                 if (!truncateBytes(state.inode, old, size, flushesBefore)) {
                     file.mayHold(old);
                 }
-                freeBehind(call, state.inode, file, attributes.allocatedSectors(), sparse);
+                freeBeyond(call, state.inode, file, attributes.allocatedSectors(), sparse);
             } else if (size == 0) {
                 // An empty file may have had a spare chunk. The server has dropped that chunk.
                 data.replaced(state.inode, 0, 1);
@@ -483,7 +485,7 @@ final class AttributeOperations {
      * Frees the part of the last chunk beyond the new end, because the server drops only whole
      * chunks. If the nodes do not respond, the next extension of the file does this.
      */
-    private void freeBehind(
+    private void freeBeyond(
             Call call, InodeId inode, OwnedFile file, long knownSectors, boolean sparse) {
         long size = file.size();
         try {

@@ -29,7 +29,7 @@ record ChangesUnderLocks(VfsParts parts, WriteBacks writeBacks, Jobs jobs, LostC
         // A pending size moves from its file into the command queue, so the files must be examined
         // first.
         Set<InodeId> written = Set.copyOf(writtenUnder(lock));
-        List<InodeId> dirty = written.stream().filter(parts.writers()::hasUnsentData).toList();
+        List<InodeId> dirty = written.stream().filter(parts.writers()::hasDirtyData).toList();
         Stream<InodeId> queued =
                 parts.writer().queued().stream()
                         .filter(each -> Replay.isChange(each.command()))
@@ -51,7 +51,7 @@ record ChangesUnderLocks(VfsParts parts, WriteBacks writeBacks, Jobs jobs, LostC
     @Override
     public void store(ReleasedLock lock) {
         List<InodeId> files =
-                writtenUnder(lock).stream().filter(parts.writers()::hasUnsentData).toList();
+                writtenUnder(lock).stream().filter(parts.writers()::hasDirtyData).toList();
         if (files.size() > 1) {
             files.stream()
                     .gather(Gatherers.windowFixed(TOGETHER_MAX))

@@ -100,11 +100,11 @@ final class CopyOperations {
     /** Returns the bytes copied: 0 at the end of the source. */
     long copyRange(Call call, Range asked) {
         call.beforeWait(WaitRank.OTHER_MOUNT);
-        long room = FileSize.MAX_BYTES - asked.to;
-        if (room <= 0) {
+        long headroom = FileSize.MAX_BYTES - asked.to;
+        if (headroom <= 0) {
             throw new FsException(Errno.EFBIG);
         }
-        Range range = asked.first(room);
+        Range range = asked.first(headroom);
         boolean apart = !range.source.equals(range.target);
         boolean aligned = (range.from - range.to) % chunkBytes == 0;
         if (!apart || !aligned || range.length < Math.min(chunkBytes, TAIL_BYTES_MIN)) {
@@ -133,13 +133,13 @@ final class CopyOperations {
                 var range =
                         new Range(source, from, target, Handles.NONE, from, size - from)
                                 .first((long) part.count * chunkBytes);
-                try (Reservation room = quotas.grow(call, both.target(), from + range.length)) {
+                try (Reservation headroom = quotas.grow(call, both.target(), from + range.length)) {
                     cloneFrozen(
                             call,
                             new WholeChunks(range, part.first, part.first, part.count),
                             part.sectors,
-                            room);
-                    room.use();
+                            headroom);
+                    headroom.use();
                 }
             }
         }
@@ -164,9 +164,9 @@ final class CopyOperations {
      * Clones frozen chunks, with retries because the server refuses a clone while a chunk is moving
      * to another node.
      */
-    private void cloneFrozen(Call call, WholeChunks chunks, long sectors, Reservation room) {
+    private void cloneFrozen(Call call, WholeChunks chunks, long sectors, Reservation headroom) {
         for (int attempt = 0; attempt < MOVE_ATTEMPTS_MAX; attempt++) {
-            if (lockAndClone(call, chunks, sectors, room, () -> true) > 0) {
+            if (lockAndClone(call, chunks, sectors, headroom, () -> true) > 0) {
                 return;
             }
             Poll.pause(Duration.ofNanos(MOVE_PAUSE_NS));
@@ -262,11 +262,11 @@ final class CopyOperations {
                         || data.isInDoubt(range.target)) {
                     return 0;
                 }
-                try (Reservation room =
+                try (Reservation headroom =
                         quotas.grow(call, both.target(), range.to + chunks.range.length)) {
-                    long cloned = clone(call, chunks, room);
+                    long cloned = clone(call, chunks, headroom);
                     if (cloned > 0) {
-                        room.use();
+                        headroom.use();
                         return cloned;
                     }
                 }
@@ -320,14 +320,14 @@ final class CopyOperations {
     }
 
     /** Freezes and clones the chunks. Returns 0 if an application has written in the meantime. */
-    private long clone(Call call, WholeChunks chunks, Reservation room) {
+    private long clone(Call call, WholeChunks chunks, Reservation headroom) {
         Range range = chunks.range;
         long sectors = data.freeze(range.source, chunks.source, chunks.source + chunks.count);
         return lockAndClone(
                 call,
                 chunks,
                 sectors,
-                room,
+                headroom,
                 () ->
                         !data.isDirty(range.source)
                                 && !data.isDirty(range.target)
@@ -343,15 +343,15 @@ final class CopyOperations {
             Call call,
             WholeChunks chunks,
             long sectors,
-            Reservation room,
+            Reservation headroom,
             BooleanSupplier mayClone) {
         try (BothStates both = access.lockBoth(call, chunks.range.source, chunks.range.target)) {
-            return mayClone.getAsBoolean() ? cloneLocked(call, chunks, sectors, room, both) : 0;
+            return mayClone.getAsBoolean() ? cloneLocked(call, chunks, sectors, headroom, both) : 0;
         }
     }
 
     private long cloneLocked(
-            Call call, WholeChunks chunks, long sectors, Reservation room, BothStates both) {
+            Call call, WholeChunks chunks, long sectors, Reservation headroom, BothStates both) {
         FileState from = both.source();
         FileState to = both.target();
         files.beforeWrite(call, to, chunks.range.targetHandle);
@@ -380,12 +380,13 @@ final class CopyOperations {
                         end,
                         sectors - before,
                         call.mustKillSuidGid());
-        IssuedCommand issued = writer.issue(call.caller(), clone).checkingQuota(room.needsServer());
+        IssuedCommand issued =
+                writer.issue(call.caller(), clone).checkingQuota(headroom.needsServer());
         try (NamespaceWriter.PendingChange _ = writer.change(List.of(from.inode, to.inode))) {
             Attributes attributes;
             try {
                 attributes =
-                        writer.submitToTheEnd(call.job(), List.of(issued), Call::answerEarly)
+                        writer.submitUninterruptibly(call.job(), List.of(issued), Call::answerEarly)
                                 .getFirst()
                                 .orThrow()
                                 .inodeOrThrow();

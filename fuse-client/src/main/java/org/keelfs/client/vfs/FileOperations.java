@@ -539,7 +539,7 @@ final class FileOperations {
         long end = at + source.remaining();
         if (end > size && file.trimBound() > size) {
             call.beforeWait(WaitRank.SERVER);
-            trimBehind(state.inode, file);
+            trimBeyond(state.inode, file);
         }
         try {
             if (!data.write(state.inode, at, source, size, call.mayBlock())) {
@@ -559,7 +559,7 @@ final class FileOperations {
      * Erases bytes that the nodes may hold beyond the end of the file, before the file grows over
      * them.
      */
-    void trimBehind(InodeId inode, OwnedFile file) {
+    void trimBeyond(InodeId inode, OwnedFile file) {
         data.trim(inode, file.size(), file.trimBound());
         file.trimmed();
     }
@@ -598,8 +598,8 @@ final class FileOperations {
             if (file != null) {
                 data.tellAllocatedDelta(inode, file::addAllocated);
             }
-            boolean newExtent = file != null && file.hasUnsentExtent();
-            if (dataOnly ? newExtent : state.hasUnsent()) {
+            boolean newExtent = file != null && file.hasPendingExtent();
+            if (dataOnly ? newExtent : state.hasPendingChanges()) {
                 writeBacks.sendLocked(state);
             } else {
                 state.awaitSent();

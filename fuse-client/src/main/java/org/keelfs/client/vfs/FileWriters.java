@@ -83,15 +83,15 @@ final class FileWriters {
     }
 
     private boolean isSaved(FileState state) {
-        return !hasUnsentData(state.inode) && !writer.isPending(state.inode);
+        return !hasDirtyData(state.inode) && !writer.isPending(state.inode);
     }
 
     /** Whether a file has dirty data, or a size that is neither at the server nor in the queue. */
-    boolean hasUnsentData(InodeId inode) {
+    boolean hasDirtyData(InodeId inode) {
         return data.isDirty(inode)
                 || (states.ifPresent(inode) instanceof FileState state
                         && state.ownedOrNull() instanceof OwnedFile file
-                        && file.hasUnsentSizeOrMode());
+                        && file.hasPendingSizeOrMode());
     }
 
     /** The writes of each job to this file, since the file was last known to be saved. */

@@ -80,7 +80,8 @@ public final class FinalFlush {
         for (InodeId inode : owned) {
             // Another thread has locked the file or is sending its changes, or the server was
             // unreachable.
-            if (states.ifPresent(inode) instanceof FileState left && left.hasUnsentChange()) {
+            if (states.ifPresent(inode) instanceof FileState left
+                    && left.hasPendingModification()) {
                 flush(inode, () -> writeBacks.send(inode), failures);
             }
         }
@@ -117,7 +118,7 @@ public final class FinalFlush {
         List<InodeId> dirty = data.dirtyInodes();
         Set<InodeId> changed = new LinkedHashSet<>(dirty);
         states.all().stream()
-                .filter(FileState::hasUnsentChange)
+                .filter(FileState::hasPendingModification)
                 .forEach(state -> changed.add(state.inode));
         for (int from = 0; from < dirty.size(); from += TOGETHER_MAX) {
             var _ =
@@ -147,9 +148,9 @@ public final class FinalFlush {
      */
     public List<InodeId> unsaved() {
         Set<InodeId> unsaved = new LinkedHashSet<>(data.dirtyInodes());
-        unsaved.addAll(writer.unsent());
+        unsaved.addAll(writer.pendingChanges());
         for (FileState state : states.all()) {
-            if (state.hasUnsentChange() || state.pages.stale.get() > 0) {
+            if (state.hasPendingModification() || state.pages.stale.get() > 0) {
                 unsaved.add(state.inode);
             }
         }

@@ -14,7 +14,7 @@ import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.namespace.Acl;
 import org.keelfs.namespace.Modes;
 import org.keelfs.namespace.Permissions;
@@ -93,7 +93,7 @@ public final class InodePermissions {
      */
     public void onChanged(InodeId nodeid) {
         InodeId inode = inodeOf.apply(nodeid);
-        if (!mayKeepNames(session.rights(), parts.cache(), inode)) {
+        if (!mayKeepNames(session.privileges(), parts.cache(), inode)) {
             kernelNames.takeBack(inode);
         }
     }
@@ -104,9 +104,10 @@ public final class InodePermissions {
      * directories that everybody may search. On a user's mount the kernel checks no permissions, so
      * it may cache no entries.
      */
-    static boolean mayKeepNames(SessionRights rights, MetadataCache cache, InodeId directory) {
-        if (rights.isPerson() || !rights.isLimited()) {
-            return !rights.isPerson();
+    static boolean mayKeepNames(
+            SessionPrivileges privileges, MetadataCache cache, InodeId directory) {
+        if (privileges.isLoggedInUser() || !privileges.isUnprivileged()) {
+            return !privileges.isLoggedInUser();
         }
         CachedInode known = cache.inode(directory);
         Map<Name, byte[]> xattrs = known == null ? null : known.xattrs();

@@ -9,7 +9,7 @@ import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileLock;
 import org.keelfs.client.lock.FileLocks;
-import org.keelfs.client.lock.LockWant;
+import org.keelfs.client.lock.RequestedLock;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.lock.LockKind;
 import org.keelfs.lock.RangeLock;
@@ -60,7 +60,7 @@ final class LockOperations {
         if (lock.start() < 0 || lock.end() < lock.start()) {
             throw new FsException(Errno.EINVAL);
         }
-        LockWant want = want(call, inode, handle, owner, lock, waits);
+        RequestedLock want = want(call, inode, handle, owner, lock, waits);
         if (lock.type() == FileLock.Type.UNLOCK) {
             if (!locks.tryUnlock(want)) {
                 call.beforeWait(WaitRank.OTHER_MOUNT);
@@ -85,7 +85,7 @@ final class LockOperations {
      *     later success would hide from the application that another one may have written in
      *     between
      */
-    private void lockAtServer(LockWant want, boolean mayRepeat) {
+    private void lockAtServer(RequestedLock want, boolean mayRepeat) {
         long beganNs = System.nanoTime();
         for (long pauseNs = FIRST_PAUSE_NS; ; pauseNs *= 2) {
             try {
@@ -110,9 +110,9 @@ final class LockOperations {
         names.awaitDecided(inode);
     }
 
-    private static LockWant want(
+    private static RequestedLock want(
             Call call, InodeId inode, long handle, long owner, FileLock lock, boolean waits) {
-        return new LockWant(
+        return new RequestedLock(
                 inode,
                 handle,
                 kind(lock),

@@ -126,7 +126,7 @@ final class LostChanges implements ReplayTarget {
             }
         }
         parts.writers().filesWith(_ -> true).stream()
-                .filter(parts.writers()::hasUnsentData)
+                .filter(parts.writers()::hasDirtyData)
                 .forEach(this::warnWriters);
     }
 
@@ -159,7 +159,7 @@ final class LostChanges implements ReplayTarget {
         written.stream()
                 .filter(
                         inode ->
-                                parts.writers().hasUnsentData(inode)
+                                parts.writers().hasDirtyData(inode)
                                         || parts.leases().isInUse(inode))
                 .forEach(lost::add);
         mappedBy(job).forEach(state -> lost.add(state.inode));

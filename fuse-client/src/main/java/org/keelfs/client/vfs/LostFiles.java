@@ -35,7 +35,7 @@ public final class LostFiles {
     private final BlockingQueue<LostFile> waiting = new LinkedBlockingQueue<>();
 
     /** Remaining capacity in sectors. It is zero for a client without lost+found. */
-    private final AtomicInteger room = new AtomicInteger();
+    private final AtomicInteger headroom = new AtomicInteger();
 
     /**
      * The dirty data of one file.
@@ -56,7 +56,7 @@ public final class LostFiles {
 
     /** Keeps copies from now on. Called once. */
     public void begin() {
-        room.set(SECTORS_MAX);
+        headroom.set(SECTORS_MAX);
     }
 
     /**
@@ -73,9 +73,9 @@ public final class LostFiles {
         }
         // Stored bytes are lost too if the server's size does not cover them.
         long from = known != null && known.size() < size ? known.size() : Long.MAX_VALUE;
-        int sectorsMax = room.get();
+        int sectorsMax = headroom.get();
         NavigableMap<Long, byte[]> sectors =
-                data.copyUnsent(inode, whole ? 0 : from, sectorsMax + 1);
+                data.copyDirty(inode, whole ? 0 : from, sectorsMax + 1);
         if (sectors.size() > sectorsMax) {
             LOG.error("{}: no space to keep its unsent bytes for lost+found", inode);
             return;
@@ -88,7 +88,7 @@ public final class LostFiles {
                     Arrays.copyOf(
                             last.getValue(),
                             (int) Math.min(last.getValue().length, size - last.getKey())));
-            room.addAndGet(-sectors.size());
+            headroom.addAndGet(-sectors.size());
             waiting.add(new LostFile(inode, known, sectors, Instant.now()));
         }
     }
@@ -105,7 +105,7 @@ public final class LostFiles {
 
     /** Frees the capacity of a file that has been stored or abandoned. */
     public void release(LostFile file) {
-        room.addAndGet(file.sectors.size());
+        headroom.addAndGet(file.sectors.size());
     }
 
     /**
@@ -113,7 +113,7 @@ public final class LostFiles {
      * #begin}.
      */
     public long heldBytes() {
-        return (long) (SECTORS_MAX - room.get()) * SectorRun.SECTOR_BYTES;
+        return (long) (SECTORS_MAX - headroom.get()) * SectorRun.SECTOR_BYTES;
     }
 
     /** The last known directories above a file, from the top down, without the root. */

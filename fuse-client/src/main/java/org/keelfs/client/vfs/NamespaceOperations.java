@@ -457,17 +457,18 @@ final class NamespaceOperations {
                         true,
                         true,
                         0);
-        try (Reservation room = quotas.newInode(call, parent);
+        try (Reservation headroom = quotas.newInode(call, parent);
                 var use = new AwaitedUse()) {
             List<IssuedCommand> commands = List.of(writer.issue(call.caller(), create));
             Consumer<SubmitReply> learn =
                     reply -> learnCreated(reply.getResults(0), parent, null, null, use);
             List<CommandOutcome> outcomes =
                     Call.EARLY_ANSWER.isBound()
-                            ? writer.submitToTheEnd(call.job(), commands, Call::answerEarly, learn)
+                            ? writer.submitUninterruptibly(
+                                    call.job(), commands, Call::answerEarly, learn)
                             : writer.submit(call.job(), commands, learn);
             Attributes attributes = outcomes.getFirst().orThrow().inodeOrThrow();
-            room.use();
+            headroom.use();
             try (FileState state = access.lock(attributes.inode())) {
                 state.handles.pinned(true);
                 return new Created(
@@ -478,10 +479,10 @@ final class NamespaceOperations {
 
     Entry link(Call call, InodeId inode, InodeId parent, Name name) {
         try (Reservation forName = quotas.newName(call, inode);
-                Reservation room = quotas.link(call, inode, parent)) {
-            Entry linked = addName(call, inode, parent, name, room.needsServer());
+                Reservation headroom = quotas.link(call, inode, parent)) {
+            Entry linked = addName(call, inode, parent, name, headroom.needsServer());
             forName.use();
-            room.use();
+            headroom.use();
             return linked;
         }
     }

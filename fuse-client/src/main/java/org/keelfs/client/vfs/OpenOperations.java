@@ -106,7 +106,7 @@ final class OpenOperations {
         if (writes
                 && (flags & (OpenFlags.APPEND | OpenFlags.TRUNCATE)) == 0
                 && (call.mayBlock() || leases.isContended(inode))) {
-            attributeOperations.truncateBarrier.expect(call, inode);
+            attributeOperations.truncationCount.expect(call, inode);
         }
         requirePermitted(call, inode, flags);
         LeaseMode mode = writes ? LeaseMode.WRITE : LeaseMode.READ;
@@ -217,7 +217,7 @@ final class OpenOperations {
         boolean past =
                 writes
                         ? noCache || (flags & OpenFlags.APPEND) != 0 || fillsEmptyFile(state, flags)
-                        : state.pages.areWrittenPast();
+                        : state.pages.hasDirectWriters();
         boolean direct = contended || past;
         boolean cached = !direct && !noCache;
         if (!state.handles.isOpen()) {

@@ -289,7 +289,7 @@ final class Recalls implements RecallTarget {
         if (state != null) {
             if (!unreachable && state.ownedOrNull() instanceof OwnedFile file) {
                 lostFiles.keep(inode, file.size(), false);
-                if (data.isDirty(inode) || file.hasUnsentSizeOrMode()) {
+                if (data.isDirty(inode) || file.hasPendingSizeOrMode()) {
                     conflicts.add(inode);
                 }
             }
@@ -330,7 +330,7 @@ final class Recalls implements RecallTarget {
             lost =
                     file != null
                             && !isUnreachable(state)
-                            && (whole || data.isDirty(inode) || file.hasUnsentSizeOrMode());
+                            && (whole || data.isDirty(inode) || file.hasPendingSizeOrMode());
             if (file != null && lost) {
                 lostFiles.keep(inode, file.size(), whole);
                 states.onLost(inode);

@@ -22,7 +22,7 @@ final class RemovedInodes {
         boolean owned = uid != null || gid != null;
         boolean kills = change.killSuidGid() || (owned && !last.isDirectory());
         int left = kills ? last.mode() & ~SETUID_SETGID : last.mode();
-        return last.withRights(
+        return last.withPrivileges(
                         mode == null ? left : mode & 07777,
                         uid == null ? last.uid() : uid,
                         gid == null ? last.gid() : gid)

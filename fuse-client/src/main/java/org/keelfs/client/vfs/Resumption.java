@@ -92,6 +92,6 @@ record Resumption(VfsParts parts, LeaseReturns returns, LockedInodes locks, Lost
                 && (parts.leases().isInUse(inode)
                         || parts.data().isDirty(inode)
                         || (parts.states().ifPresent(inode) instanceof FileState state
-                                && (state.hasUnsentChange() || state.mayHaveDirtyPages())));
+                                && (state.hasPendingModification() || state.mayHaveDirtyPages())));
     }
 }

@@ -100,9 +100,9 @@ final class UnlinkRenameOperations {
         NamespaceOperations.checkLength(name);
         try (GrantWatch grants = writer.watchGrants()) {
             Attributes victim = find(call, parent, name);
-            try (Reservation room = quotas.unlink(call, victim)) {
+            try (Reservation headroom = quotas.unlink(call, victim)) {
                 remove(call, parent, name, directory, victim, grants);
-                room.use();
+                headroom.use();
             }
         }
         delegation.onRemoved(call);
@@ -180,7 +180,7 @@ final class UnlinkRenameOperations {
             boolean keeps = mayKeep(victim) && victim.linkCount() == 1 && mayBeLookedUp;
             boolean staysOpen = keeps || locked.handles.isOpen();
             boolean pinsNow = staysOpen && locked.handles.isPinUncertain();
-            if (!staysOpen && otherMountsMayNeedUnsent(locked, victim)) {
+            if (!staysOpen && otherMountsMayNeedPending(locked, victim)) {
                 return null;
             }
             List<IssuedCommand> commands =
@@ -213,12 +213,13 @@ final class UnlinkRenameOperations {
      * mount may have the file open after its last link is gone, which only the server knows. The
      * caller has locked the state.
      */
-    private boolean otherMountsMayNeedUnsent(FileState state, Attributes victim) {
+    private boolean otherMountsMayNeedPending(FileState state, Attributes victim) {
         // A pending access time is ignored, because rm(1) has just listed each directory that it
         // removes.
         OwnedFile file = state.ownedOrNull();
-        boolean unsent = data.isDirty(victim.inode()) || (file != null && file.hasUnsent());
-        return unsent && !state.isMadeHere();
+        boolean pendingChanges =
+                data.isDirty(victim.inode()) || (file != null && file.hasPendingChanges());
+        return pendingChanges && !state.isMadeHere();
     }
 
     /**

@@ -7,7 +7,7 @@ import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.api.AttributeChange;
-import org.keelfs.client.api.AttributesAnswer;
+import org.keelfs.client.api.CachedAttributes;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.Created;
 import org.keelfs.client.api.DirectorySink;
@@ -50,7 +50,7 @@ import org.keelfs.client.namespace.CommandSender;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.client.pack.PackedFiles;
 import org.keelfs.client.quota.MountQuotas;
-import org.keelfs.client.quota.UnsentUsage;
+import org.keelfs.client.quota.PendingUsage;
 import org.keelfs.client.vfs.LostChanges.KernelAccess;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileSize;
@@ -90,7 +90,7 @@ public final class Vfs implements FileSystem {
     private final SpaceOperations space;
     private final CopyOperations copies;
     private final NamespaceOperations names;
-    private final UnlinkGrace kept;
+    private final UnlinkGrace unlinkGrace;
     private final OpenFilePins openPins;
     private final MountQuotas quotas;
     private final DirectoryDelegation delegation;
@@ -100,7 +100,7 @@ public final class Vfs implements FileSystem {
     private final HandlePrefetcher handlePrefetcher;
     private final XattrOperations xattrs;
     private final LockOperations locks;
-    private final WriteBacks sizes;
+    private final WriteBacks writeBacks;
     private final AccessTimes accessTimes;
     private final Recalls recalls;
     private final LeaseReturns leaseReturns;
@@ -144,20 +144,21 @@ public final class Vfs implements FileSystem {
         this.reader = new InodeReader(leases, writer, cache, data, states, meta, kernelNames);
         this.access = new InodeAccess(leases, states, reader);
         var pins = new Pins(leases, writer, cache, data, states, access);
-        this.sizes = new WriteBacks(writer, data, states, pins);
-        this.kept = new UnlinkGrace(states, pins, kernel);
-        this.openPins = new OpenFilePins(writer, states, handles, kept);
-        var unsent = new UnsentUsage(writer, data, states, sizes, kept);
-        this.quotas = new MountQuotas(session, reader, unsent, cache::path);
+        this.writeBacks = new WriteBacks(writer, data, states, pins);
+        this.unlinkGrace = new UnlinkGrace(states, pins, kernel);
+        this.openPins = new OpenFilePins(writer, states, handles, unlinkGrace);
+        var pendingChanges = new PendingUsage(writer, data, states, writeBacks, unlinkGrace);
+        this.quotas = new MountQuotas(session, reader, pendingChanges, cache::path);
         this.jobs = options.jobs();
         this.writers = new FileWriters(data, states, access, writer);
         VfsParts parts = parts(pins);
         this.accessTimes =
-                new AccessTimes(access, clock, options.accessRule(), handles, reader, sizes);
+                new AccessTimes(access, clock, options.accessRule(), handles, reader, writeBacks);
         this.locks = new LockOperations(fileLocks, writer);
         var freeSpace = new FreeSpace(data, meta::statfsAsync);
         this.attributes =
-                new AttributeOperations(parts, clock, sizes, locks, freeSpace, kernel, chunkBytes);
+                new AttributeOperations(
+                        parts, clock, writeBacks, locks, freeSpace, kernel, chunkBytes);
         this.directories =
                 new DirectoryOperations(
                         leases, cache, meta, handles, kernelNames, moved, reader, access);
@@ -167,22 +168,32 @@ public final class Vfs implements FileSystem {
                         leases, cache, data, states, reader, directories, session::execute);
         this.opens =
                 new OpenOperations(
-                        parts, handles, kept, attributes, accessTimes, ahead, lookups, kernel);
-        var atClose = new CloseWriteBack(parts, sizes, session::execute, options.syncClose());
-        this.closes = new CloseOperations(parts, handles, kept, freeSpace, atClose);
-        this.files = new FileOperations(parts, clock, handles, kernel, sizes, locks, freeSpace);
-        this.space = new SpaceOperations(parts, clock, meta, kernel, files, sizes);
-        this.copies = new CopyOperations(parts, files, sizes, chunkBytes);
+                        parts,
+                        handles,
+                        unlinkGrace,
+                        attributes,
+                        accessTimes,
+                        ahead,
+                        lookups,
+                        kernel);
+        var atClose = new CloseWriteBack(parts, writeBacks, session::execute, options.syncClose());
+        this.closes = new CloseOperations(parts, handles, unlinkGrace, freeSpace, atClose);
+        this.files =
+                new FileOperations(parts, clock, handles, kernel, writeBacks, locks, freeSpace);
+        this.space = new SpaceOperations(parts, clock, meta, kernel, files, writeBacks);
+        this.copies = new CopyOperations(parts, files, writeBacks, chunkBytes);
         this.delegation = new DirectoryDelegation(leases, writer, directories);
         this.names =
                 new NamespaceOperations(parts, meta, kernelNames, moved, ahead, opens, delegation);
         this.removals =
-                new UnlinkRenameOperations(parts, names, sizes, delegation, kept, ahead, freeSpace);
+                new UnlinkRenameOperations(
+                        parts, names, writeBacks, delegation, unlinkGrace, ahead, freeSpace);
         this.xattrs = new XattrOperations(parts);
-        this.packed = new PackOperations(parts, sizes, this::in);
+        this.packed = new PackOperations(parts, writeBacks, this::in);
         this.permissions =
-                new InodePermissions(parts, session, this::in, kernelNames, delegation, kept);
-        this.recalls = new Recalls(parts, kernelNames, sizes, delegation, openPins);
+                new InodePermissions(
+                        parts, session, this::in, kernelNames, delegation, unlinkGrace);
+        this.recalls = new Recalls(parts, kernelNames, writeBacks, delegation, openPins);
         this.leaseReturns = new LeaseReturns(session, leases, kernel, recalls);
         this.sender =
                 new CommandSender(session, writer, leases, leaseReturns, cache, states::onLost);
@@ -198,7 +209,7 @@ public final class Vfs implements FileSystem {
         var caches = new KernelAccess(kernel, notifier, blocking);
         var lost = new LostChanges(parts, jobs, handles, lockedInodes, recalls, caches);
         jobs.beforeStopEnds(lost::dropMappedPages);
-        lockedInodes.connect(new ChangesUnderLocks(parts, sizes, jobs, lost));
+        lockedInodes.connect(new ChangesUnderLocks(parts, writeBacks, jobs, lost));
         return new Resumption(parts, leaseReturns, lockedInodes, lost);
     }
 
@@ -206,7 +217,7 @@ public final class Vfs implements FileSystem {
             MetadataSession session, Leases leases, MetadataCache cache, KernelCache kernel) {
         return new KernelNames(
                 directory ->
-                        InodePermissions.mayKeepNames(session.rights(), cache, directory)
+                        InodePermissions.mayKeepNames(session.privileges(), cache, directory)
                                 ? leases.coveredNs(directory)
                                 : 0,
                 session::execute,
@@ -236,7 +247,7 @@ public final class Vfs implements FileSystem {
     /** Resumes the session that this server has suspended. Blocks. */
     public void resume(RestartedServer server) {
         resumption.run(server);
-        server.provisionalPins().forEach(kept::onPinSent);
+        server.provisionalPins().forEach(unlinkGrace::onPinSent);
     }
 
     public InodePermissions permissions() {
@@ -256,8 +267,8 @@ public final class Vfs implements FileSystem {
         kernelNames.sweep();
         writers.sweep();
         try {
-            kept.closeDue();
-            sizes.sendSettled();
+            unlinkGrace.closeDue();
+            writeBacks.sendSettled();
             openPins.pinDue();
         } catch (FsException e) {
             LOG.debug("Sizes wait for the metadata server: {}", e.getMessage());
@@ -276,7 +287,7 @@ public final class Vfs implements FileSystem {
 
     /** Returns an object that saves all changes at unmount. */
     public FinalFlush finalFlush() {
-        return new FinalFlush(writer, data, states, sizes, kernel);
+        return new FinalFlush(writer, data, states, writeBacks, kernel);
     }
 
     /**
@@ -348,8 +359,8 @@ public final class Vfs implements FileSystem {
         return new Created(out(created.entry()), created.opened());
     }
 
-    private AttributesAnswer answer(Attributes a) {
-        return new AttributesAnswer(out(a), reader.validNs(a));
+    private CachedAttributes answer(Attributes a) {
+        return new CachedAttributes(out(a), reader.validNs(a));
     }
 
     // ---- directory entries ----
@@ -436,7 +447,7 @@ public final class Vfs implements FileSystem {
     // ---- attributes ----
 
     @Override
-    public AttributesAnswer getAttributes(Call call, InodeId inode, boolean forSize) {
+    public CachedAttributes getAttributes(Call call, InodeId inode, boolean forSize) {
         kernelNames.awaitExpired(call, in(inode));
         delegation.beforeLook(call, in(inode));
         ahead.beforeAttributes(call, in(inode));
@@ -446,13 +457,13 @@ public final class Vfs implements FileSystem {
     }
 
     @Override
-    public AttributesAnswer setAttributes(Call call, InodeId inode, AttributeChange change) {
+    public CachedAttributes setAttributes(Call call, InodeId inode, AttributeChange change) {
         if (change.size() == null) {
             ahead.beforeChange(call, in(inode));
         }
         // Allow no caching, because the kernel accepts a SETATTR reply even if a newer
         // invalidation has overtaken it.
-        return new AttributesAnswer(out(attributes.set(jobs.admit(call), in(inode), change)), 0);
+        return new CachedAttributes(out(attributes.set(jobs.admit(call), in(inode), change)), 0);
     }
 
     @Override
@@ -501,7 +512,7 @@ public final class Vfs implements FileSystem {
             return opens.open(opening(call, flags), in(inode), flags);
         } catch (FsException e) {
             if (e.errno() == Errno.ESTALE) {
-                kept.onMissed();
+                unlinkGrace.onMissed();
             }
             throw e;
         }
@@ -550,15 +561,15 @@ public final class Vfs implements FileSystem {
             int flags,
             boolean killSuidGid,
             boolean fromPageCache) {
-        attributes.truncateBarrier.onCall(call, in(inode));
+        attributes.truncationCount.onCall(call, in(inode));
         if (!fromPageCache) {
             handlePrefetcher.beforeWrite(call, in(inode), handle);
         }
         // Write the part that fits below the maximum size, as other file systems do.
         boolean append = (flags & OpenFlags.APPEND) != 0 && !fromPageCache;
-        long room = FileSize.MAX_BYTES - offset;
-        if (!append && room > 0 && room < source.remaining()) {
-            source.limit(source.position() + (int) room);
+        long headroom = FileSize.MAX_BYTES - offset;
+        if (!append && headroom > 0 && headroom < source.remaining()) {
+            source.limit(source.position() + (int) headroom);
         }
         int start = source.position();
         long at =
@@ -575,7 +586,7 @@ public final class Vfs implements FileSystem {
                                 killSuidGid,
                                 fromPageCache));
         int count = source.limit() - start;
-        sizes.note(inode);
+        writeBacks.note(inode);
         if (at != offset && count > 0) {
             onMovedAppend(call, inode, handle);
         }
@@ -605,7 +616,7 @@ public final class Vfs implements FileSystem {
 
     @Override
     public void flush(Call call, InodeId inode, long handle, long lockOwner) {
-        attributes.truncateBarrier.onCall(call, in(inode));
+        attributes.truncationCount.onCall(call, in(inode));
         locks.close(call, in(inode), lockOwner);
         if (locks.isLocking(in(inode), handle)) {
             jobs.onLockInherited(call);

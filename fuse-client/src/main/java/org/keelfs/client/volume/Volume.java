@@ -247,7 +247,8 @@ public record Volume(FileSystem files, Call call, InodeId top) {
      * checks.
      */
     public boolean isPrivileged() {
-        return !files.rights().isLimited() && (files.rights().isPerson() || call.caller().isRoot());
+        return !files.privileges().isUnprivileged()
+                && (files.privileges().isLoggedInUser() || call.caller().isRoot());
     }
 
     /** Sets the permission bits, as by fchmod(2). */
@@ -259,13 +260,13 @@ public record Volume(FileSystem files, Call call, InodeId top) {
      * Gives the owner read and write permission on a file, and also search permission on a
      * directory, if the caller needs them and is that owner. Returns whether the mode has changed.
      */
-    public boolean openUp(Attributes file) {
-        int rights = file.isDirectory() ? 0700 : 0600;
-        if (isPrivileged() || (file.mode() & rights) == rights) {
+    public boolean grantOwnerAccess(Attributes file) {
+        int privileges = file.isDirectory() ? 0700 : 0600;
+        if (isPrivileged() || (file.mode() & privileges) == privileges) {
             return false;
         }
         try {
-            chmod(file.inode(), file.mode() | rights);
+            chmod(file.inode(), file.mode() | privileges);
             return true;
         } catch (FsException e) {
             if (e.errno() == Errno.EPERM) {

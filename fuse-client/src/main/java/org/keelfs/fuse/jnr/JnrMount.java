@@ -75,7 +75,7 @@ public final class JnrMount extends MountLife {
 
     @Override
     public void start(FileSystem fileSystem, Inspector inspector) {
-        if (fileSystem.rights().isLimited() || fileSystem.rights().isPerson()) {
+        if (fileSystem.privileges().isUnprivileged() || fileSystem.privileges().isLoggedInUser()) {
             throw new MountException(
                     "adapter jnr needs a host with the role root; use adapter=kernel");
         }

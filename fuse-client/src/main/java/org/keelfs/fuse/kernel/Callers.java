@@ -9,7 +9,7 @@ import org.keelfs.fuse.kernel.protocol.FuseStructs.InHeader;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.SetattrIn;
 import org.keelfs.fuse.kernel.protocol.Opcode;
 import org.keelfs.model.Caller;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -35,11 +35,11 @@ final class Callers {
 
     private final ConcurrentHashMap<Integer, Known> byProcess = new ConcurrentHashMap<>();
 
-    private final Supplier<SessionRights> rights;
+    private final Supplier<SessionPrivileges> privileges;
     private final AtomicBoolean hasOutsiders = new AtomicBoolean();
 
-    Callers(Supplier<SessionRights> rights) {
-        this.rights = rights;
+    Callers(Supplier<SessionPrivileges> privileges) {
+        this.privileges = privileges;
     }
 
     /**
@@ -47,8 +47,8 @@ final class Callers {
      * permissions for these calls too, so it still gets the groups.
      */
     Call plain(Exchange x, boolean mayBlock) {
-        SessionRights now = rights.get();
-        if (now.isLimited() && !now.isPerson()) {
+        SessionPrivileges now = privileges.get();
+        if (now.isUnprivileged() && !now.isLoggedInUser()) {
             return withCredentials(x, 0, mayBlock);
         }
         return new Call(new Caller(x.uid(), x.gid(), NO_GROUPS), x.pid(), 0, mayBlock);

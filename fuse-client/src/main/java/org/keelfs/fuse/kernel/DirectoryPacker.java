@@ -27,17 +27,17 @@ final class DirectoryPacker implements DirectorySink {
     private final boolean mayKeepNames;
     private int at;
 
-    DirectoryPacker(ByteBuffer out, int start, int room, boolean plus, boolean mayKeepNames) {
+    DirectoryPacker(ByteBuffer out, int start, int headroom, boolean plus, boolean mayKeepNames) {
         this.out = out;
         this.start = start;
-        this.end = start + room;
+        this.end = start + headroom;
         this.plus = plus;
         this.mayKeepNames = mayKeepNames;
         this.at = start;
     }
 
     @Override
-    public boolean hasRoom(Name name) {
+    public boolean hasCapacity(Name name) {
         int prefix = plus ? EntryOut.SIZE : 0;
         return at + prefix + Dirent.SIZE + padded(name) <= end;
     }
@@ -49,7 +49,7 @@ final class DirectoryPacker implements DirectorySink {
     @Override
     public boolean add(
             Name name, InodeId inode, FileType type, long nextPosition, @Nullable Entry entry) {
-        if (!hasRoom(name)) {
+        if (!hasCapacity(name)) {
             return false;
         }
         int padded = padded(name);

@@ -87,7 +87,7 @@ final class Dispatch {
         this.kernel = kernel;
         this.inspector = inspector;
         this.ioctls = new Ioctls(fs);
-        this.callers = new Callers(fs::rights);
+        this.callers = new Callers(fs::privileges);
         this.negotiation = negotiation;
 
         this.mayKeepAbsences = negotiation.mayKeepAbsences(Negotiation.kernelRelease());
@@ -243,7 +243,7 @@ final class Dispatch {
     private int lookup(Exchange x, Call call) {
         callers.onProgramRequest(x);
         InodeId parent = x.inode();
-        if (fs.rights().isPerson() && x.stringAt(0).length > Name.BYTES_MAX) {
+        if (fs.privileges().isLoggedInUser() && x.stringAt(0).length > Name.BYTES_MAX) {
             // EACCES takes precedence over ENAMETOOLONG, and on a user's mount the kernel has
             // checked no permissions.
             fs.access(call, parent, X_OK);
@@ -421,7 +421,7 @@ final class Dispatch {
     }
 
     private int read(Exchange x, Call call) {
-        int bytes = Math.min(x.intAt(ReadIn.BYTES), x.replyRoom());
+        int bytes = Math.min(x.intAt(ReadIn.BYTES), x.replyCapacity());
         ByteBuffer target = x.reply().slice(Exchange.BODY_AT, bytes);
         // The kernel passes a lock owner when it reads for a system call, but not when it fills a
         // page.
@@ -513,8 +513,9 @@ final class Dispatch {
     }
 
     private int readdir(Exchange x, Call call, boolean plus) {
-        int room = Math.min(x.intAt(ReadIn.BYTES), x.replyRoom());
-        var packer = new DirectoryPacker(x.reply(), Exchange.BODY_AT, room, plus, mayKeepNames());
+        int headroom = Math.min(x.intAt(ReadIn.BYTES), x.replyCapacity());
+        var packer =
+                new DirectoryPacker(x.reply(), Exchange.BODY_AT, headroom, plus, mayKeepNames());
         if (x.inode().equals(InodeId.ROOT) && x.longAt(ReadIn.OFFSET) == 0) {
             HiddenName.listForKernel(fs, call, x.intAt(ReadIn.FLAGS), packer);
         }
@@ -545,11 +546,11 @@ final class Dispatch {
 
     private int getxattr(Exchange x, Call call) {
         byte[] value = xattr(x, call, x.nameAt(Getxattr.SIZE));
-        int room = x.intAt(Getxattr.BYTES);
-        if (room == 0) {
+        int headroom = x.intAt(Getxattr.BYTES);
+        if (headroom == 0) {
             return xattrLength(x, value.length);
         }
-        if (value.length > Math.min(room, x.replyRoom())) {
+        if (value.length > Math.min(headroom, x.replyCapacity())) {
             throw new FsException(Errno.ERANGE, "the value does not fit");
         }
         x.reply().put(Exchange.BODY_AT, value);
@@ -570,11 +571,11 @@ final class Dispatch {
         for (Name name : names) {
             bytes += name.length() + 1;
         }
-        int room = x.intAt(Getxattr.BYTES);
-        if (room == 0) {
+        int headroom = x.intAt(Getxattr.BYTES);
+        if (headroom == 0) {
             return xattrLength(x, bytes);
         }
-        if (bytes > Math.min(room, x.replyRoom())) {
+        if (bytes > Math.min(headroom, x.replyCapacity())) {
             throw new FsException(Errno.ERANGE, "the names do not fit");
         }
         int at = Exchange.BODY_AT;

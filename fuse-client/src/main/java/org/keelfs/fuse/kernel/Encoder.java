@@ -1,7 +1,7 @@
 package org.keelfs.fuse.kernel;
 
 import java.nio.ByteBuffer;
-import org.keelfs.client.api.AttributesAnswer;
+import org.keelfs.client.api.CachedAttributes;
 import org.keelfs.client.api.Entry;
 import org.keelfs.client.api.FileSystemStatistics;
 import org.keelfs.client.api.Opened;
@@ -50,7 +50,7 @@ final class Encoder {
         out.putInt(at + Attr.FLAGS, 0);
     }
 
-    static int attributesAnswer(ByteBuffer out, int at, AttributesAnswer answer) {
+    static int attributesAnswer(ByteBuffer out, int at, CachedAttributes answer) {
         out.putLong(at + AttrOut.ATTR_VALID, seconds(answer.validNs()));
         // The 4 bytes after the nanoseconds are padding.
         out.putLong(at + AttrOut.ATTR_VALID_NSEC, nanos(answer.validNs()));
@@ -109,7 +109,7 @@ final class Encoder {
         return Kstatfs.SIZE;
     }
 
-    static int statx(ByteBuffer out, int at, AttributesAnswer answer) {
+    static int statx(ByteBuffer out, int at, CachedAttributes answer) {
         Attributes a = answer.attributes();
         clear(out, at, StatxOut.SIZE);
         out.putLong(at + StatxOut.ATTR_VALID, seconds(answer.validNs()));

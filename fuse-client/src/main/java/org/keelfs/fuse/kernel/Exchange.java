@@ -209,7 +209,7 @@ final class Exchange {
     }
 
     /** Returns the maximum size of the reply's body, in bytes. */
-    int replyRoom() {
+    int replyCapacity() {
         return out.capacity() - BODY_AT;
     }
 

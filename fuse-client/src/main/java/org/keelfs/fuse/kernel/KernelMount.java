@@ -86,7 +86,7 @@ public final class KernelMount extends MountLife {
 
     @Override
     public void start(FileSystem fileSystem, Inspector inspector) {
-        MountOptions allowed = options.within(fileSystem.rights());
+        MountOptions allowed = options.within(fileSystem.privileges());
         Device device = Mounting.mount(dir(), allowed);
         devices.add(device);
         onMounted();

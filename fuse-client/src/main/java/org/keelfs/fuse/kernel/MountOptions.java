@@ -5,7 +5,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.model.VolumeRole;
 
 /**
@@ -82,12 +82,12 @@ public record MountOptions(
      * read-only. A user's mount is accessible only to that user, and has no kernel permission
      * checks because the kernel does not know the user's groups.
      */
-    MountOptions within(SessionRights rights) {
+    MountOptions within(SessionPrivileges privileges) {
         var all = new HashSet<>(flags);
-        if (rights.role() == VolumeRole.READER) {
+        if (privileges.role() == VolumeRole.READER) {
             all.add(MountFlag.RO);
         }
-        boolean ofHost = !rights.isPerson();
+        boolean ofHost = !privileges.isLoggedInUser();
         return new MountOptions(
                 source,
                 allowOther && ofHost,

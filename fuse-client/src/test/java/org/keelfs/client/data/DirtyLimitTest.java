@@ -55,7 +55,7 @@ class DirtyLimitTest {
     @Test
     void silentNodesLeaveTheWholeBufferToWriters() throws InterruptedException {
         assertTrue(stops(2 * MIB));
-        limit.awaitRoom(() -> nowNs += 4 * TICK_NS);
+        limit.awaitCapacity(() -> nowNs += 4 * TICK_NS);
         assertFalse(stops(64 * MIB));
     }
 }

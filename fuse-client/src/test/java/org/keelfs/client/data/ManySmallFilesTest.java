@@ -46,8 +46,8 @@ final class ManySmallFilesTest {
     @Test
     void theCleanCacheMakesRoomForTheRestOfTheProcess() {
         int framesOfAMib = MIB / 4096;
-        assertEquals(256 * framesOfAMib, CONFIG.framesBeside(200L * MIB));
-        assertEquals(196 * framesOfAMib, CONFIG.framesBeside(300L * MIB));
-        assertEquals(80 * framesOfAMib, CONFIG.framesBeside(900L * MIB), "the buffer, and 16 MiB");
+        assertEquals(256 * framesOfAMib, CONFIG.pagesBeside(200L * MIB));
+        assertEquals(196 * framesOfAMib, CONFIG.pagesBeside(300L * MIB));
+        assertEquals(80 * framesOfAMib, CONFIG.pagesBeside(900L * MIB), "the buffer, and 16 MiB");
     }
 }

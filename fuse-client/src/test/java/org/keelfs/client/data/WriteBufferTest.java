@@ -31,7 +31,7 @@ class WriteBufferTest {
     private final ChunkIo clients =
             cluster.mount(new QuorumConfig(MemoryCluster.CHUNK_BYTES / 4096, 400, 200, 1_000));
     private final PagePool pool = new PagePool(FRAMES);
-    private final Semaphore room = new Semaphore(ROOM);
+    private final Semaphore dirtyPermits = new Semaphore(ROOM);
 
     @AfterEach
     void close() {
@@ -57,9 +57,10 @@ class WriteBufferTest {
                                 TransferProgress.NONE,
                                 System::nanoTime),
                         new Deadlines(1_000, TransferProgress.NONE));
-        var sender = new RunSender(parts, room, new DataStatistics(pool, room, ROOM));
+        var sender =
+                new RunSender(parts, dirtyPermits, new DataStatistics(pool, dirtyPermits, ROOM));
         var flusher = new Flusher(parts, sender, List.of(), _ -> true, 1_000);
-        return new WriteBuffer(parts, new Fetcher(parts, 1), flusher, room, ROOM);
+        return new WriteBuffer(parts, new Fetcher(parts, 1), flusher, dirtyPermits, ROOM);
     }
 
     /** Others use all frames until its time is over, or until its program is killed. */
@@ -71,6 +72,6 @@ class WriteBufferTest {
         var bytes = ByteBuffer.allocate(40_960);
         long overNs = System.nanoTime();
         assertThrows(FsException.class, () -> buffer.put(file, 0, bytes, 0, true, overNs));
-        assertEquals(ROOM, room.availablePermits());
+        assertEquals(ROOM, dirtyPermits.availablePermits());
     }
 }

@@ -21,7 +21,7 @@ class TruncateBarrierTest {
     private static final Call TRUNCATING = new Call(Caller.ROOT, 1, 0, true);
     private static final Call LOOKING = new Call(Caller.ROOT, 2, 0, true);
 
-    private final TruncateBarrier truncateBarrier =
+    private final TruncateBarrier truncationCount =
             new TruncateBarrier(new Deadlines(10, TransferProgress.NONE));
 
     @Test
@@ -29,19 +29,19 @@ class TruncateBarrierTest {
         assertThrows(
                 FsException.class,
                 () ->
-                        truncateBarrier.run(
+                        truncationCount.run(
                                 TRUNCATING,
                                 FILE,
                                 () -> {
                                     var late =
                                             assertThrows(
                                                     FsException.class,
-                                                    () -> truncateBarrier.await(LOOKING, FILE));
+                                                    () -> truncationCount.await(LOOKING, FILE));
                                     assertEquals(Errno.EIO, late.errno());
-                                    assertFalse(truncateBarrier.await(LOOKING, new InodeId(8)));
+                                    assertFalse(truncationCount.await(LOOKING, new InodeId(8)));
                                     throw new FsException(Errno.EPERM);
                                 }));
-        await().ignoreExceptions().until(() -> !truncateBarrier.await(LOOKING, FILE));
+        await().ignoreExceptions().until(() -> !truncationCount.await(LOOKING, FILE));
     }
 
     @Test
@@ -59,11 +59,11 @@ class TruncateBarrierTest {
                 assertThrows(
                         FsException.class,
                         () ->
-                                truncateBarrier.run(
+                                truncationCount.run(
                                         unknown,
                                         FILE,
                                         () -> {
-                                            boolean _ = truncateBarrier.await(unknown, FILE);
+                                            boolean _ = truncationCount.await(unknown, FILE);
                                             throw new FsException(Errno.EPERM);
                                         }));
         assertEquals(Errno.EIO, late.errno());

@@ -134,11 +134,11 @@ class LeaseReclaimTest {
             if (body instanceof ReturnLeaseRequest request) {
                 returnedGenerations.add(request.getGeneration());
             }
-            CountDownLatch silent = returning;
-            if (silent == null) {
+            CountDownLatch unresponsive = returning;
+            if (unresponsive == null) {
                 return Replies.of(ReturnLeaseReply.getDefaultInstance());
             }
-            silent.countDown();
+            unresponsive.countDown();
             return Replies.failed(RpcStatus.UNREACHABLE);
         }
 

@@ -9,8 +9,8 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.client.meta.Replies;
 import org.keelfs.lease.LeaseMode;
-import org.keelfs.lock.LockAnswer;
 import org.keelfs.lock.LockOp;
+import org.keelfs.lock.LockResult;
 import org.keelfs.lock.LockTableConfig;
 import org.keelfs.metadata.lease.table.LeaseEffects;
 import org.keelfs.metadata.lease.table.LeaseState;
@@ -107,7 +107,7 @@ final class EvictingLockServer implements RpcCaller, LockEffects, LeaseEffects {
 
     /** What the other session is answered. */
     @CanIgnoreReturnValue
-    synchronized LockAnswer.Status other(InodeId inode, LockOp op) {
+    synchronized LockResult.Status other(InodeId inode, LockOp op) {
         return table.onRequest(OTHER, ++otherSequence, inode, op, System.nanoTime(), this).status();
     }
 
@@ -146,7 +146,7 @@ final class EvictingLockServer implements RpcCaller, LockEffects, LeaseEffects {
             refused++;
             return Replies.failed(RpcStatus.SESSION_GONE);
         }
-        LockAnswer answer =
+        LockResult answer =
                 table.onRequest(
                         new SessionId(session),
                         request.getSequence(),

@@ -20,10 +20,10 @@ import org.keelfs.client.api.Job;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.meta.QuietListener;
 import org.keelfs.client.meta.TestSession;
-import org.keelfs.lock.LockAnswer.Status;
 import org.keelfs.lock.LockKind;
 import org.keelfs.lock.LockOp;
 import org.keelfs.lock.LockOwner;
+import org.keelfs.lock.LockResult.Status;
 import org.keelfs.lock.LockTableConfig;
 import org.keelfs.lock.RangeLock;
 import org.keelfs.model.InodeId;
@@ -43,17 +43,17 @@ class InterruptedLockTest {
     private final MetadataSession session = mount.session;
     private final FileLocks locks = new FileLocks(session, mount.threads, 1, TIMEOUT_MS);
 
-    private static LockWant posix(long owner, long start, boolean waits) {
-        return new LockWant(
+    private static RequestedLock posix(long owner, long start, boolean waits) {
+        return new RequestedLock(
                 FILE, 3, LockKind.POSIX, owner, true, start, start + 9, 0, waits, Job.NONE);
     }
 
-    private static LockWant shared(long owner) {
-        return new LockWant(FILE, 3, LockKind.POSIX, owner, false, 0, 9, 0, false, Job.NONE);
+    private static RequestedLock shared(long owner) {
+        return new RequestedLock(FILE, 3, LockKind.POSIX, owner, false, 0, 9, 0, false, Job.NONE);
     }
 
-    private static LockWant flock(boolean exclusive) {
-        return new LockWant(
+    private static RequestedLock flock(boolean exclusive) {
+        return new RequestedLock(
                 FILE,
                 3,
                 LockKind.FLOCK,
@@ -164,7 +164,7 @@ class InterruptedLockTest {
         assertRefused(posix(33, 0, false));
     }
 
-    private void assertRefused(LockWant want) {
+    private void assertRefused(RequestedLock want) {
         var refused = assertThrows(FsException.class, () -> locks.lock(want));
         assertEquals(Errno.EAGAIN, refused.errno());
     }
@@ -182,8 +182,8 @@ class InterruptedLockTest {
         assertRefused(posix(34, 0, false));
     }
 
-    private static LockWant bytes(InodeId file, long start, long end) {
-        return new LockWant(file, 3, LockKind.POSIX, 1, true, start, end, 0, false, Job.NONE);
+    private static RequestedLock bytes(InodeId file, long start, long end) {
+        return new RequestedLock(file, 3, LockKind.POSIX, 1, true, start, end, 0, false, Job.NONE);
     }
 
     @Test

@@ -18,10 +18,10 @@ import org.keelfs.client.api.Job;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.meta.QuietListener;
 import org.keelfs.client.meta.TestSession;
-import org.keelfs.lock.LockAnswer.Status;
 import org.keelfs.lock.LockKind;
 import org.keelfs.lock.LockOp;
 import org.keelfs.lock.LockOwner;
+import org.keelfs.lock.LockResult.Status;
 import org.keelfs.lock.RangeLock;
 import org.keelfs.model.InodeId;
 
@@ -53,8 +53,8 @@ class LostSessionTest {
         }
     }
 
-    private static LockWant want(InodeId inode, boolean waits) {
-        return new LockWant(inode, 3, LockKind.POSIX, 33, true, 0, 9, 0, waits, Job.NONE);
+    private static RequestedLock want(InodeId inode, boolean waits) {
+        return new RequestedLock(inode, 3, LockKind.POSIX, 33, true, 0, 9, 0, waits, Job.NONE);
     }
 
     /** It keeps no delegation. */

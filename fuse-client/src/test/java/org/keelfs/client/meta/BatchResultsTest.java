@@ -62,7 +62,7 @@ class BatchResultsTest {
     void aBatchOfTheQueueIsSentAgainWhenAResultIsMissing() {
         assertEquals(
                 COMPLETE.getResultsList(),
-                mount.session.submitUntilAnswered(
+                mount.session.submitUntilReplied(
                         1, TestSession.batch(BATCH), arrived::add, 10_000));
         assertEquals(List.of(COMPLETE), arrived);
     }

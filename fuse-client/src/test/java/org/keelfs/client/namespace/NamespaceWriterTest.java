@@ -153,7 +153,7 @@ class NamespaceWriterTest {
         assertNotNull(made);
         assertNotNull(writer.tryLocal(Job.NONE, chmod(made, 0600)));
         writer.drain();
-        assertEquals(List.of(), writer.unsent());
+        assertEquals(List.of(), writer.pendingChanges());
         assertEquals(2, server.applied().size());
         assertEquals(List.of(), lost);
     }
@@ -246,7 +246,7 @@ class NamespaceWriterTest {
                         Job.NONE,
                         List.of(command(new WriteBackCommand(read, 0, 0, 9, 0, false, 0))),
                         new AwaitedUse()));
-        assertEquals(List.of(), writer.unsent());
+        assertEquals(List.of(), writer.pendingChanges());
         assertFalse(writer.onSessionLost().contains(read));
         arrives.complete(true);
     }
@@ -260,7 +260,7 @@ class NamespaceWriterTest {
         var arrives = delayNextSubmit();
         InodeId held = make("held");
         assertNotNull(held);
-        assertEquals(Set.of(InodeId.ROOT, held), Set.copyOf(writer.unsent()));
+        assertEquals(Set.of(InodeId.ROOT, held), Set.copyOf(writer.pendingChanges()));
         int taken = 0;
         while (taken <= 2 * CommandQueue.COMMANDS_MAX
                 && writer.tryLocal(Job.NONE, chmod(made, taken & 0777)) != null) {

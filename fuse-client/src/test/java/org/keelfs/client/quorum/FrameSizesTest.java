@@ -26,7 +26,7 @@ import org.keelfs.rpc.RpcReply;
 import org.keelfs.wire.FrameCodec;
 import org.keelfs.wire.GarbledFrameException;
 import org.keelfs.wire.RegisterCodec;
-import org.keelfs.wire.SectorAnswer;
+import org.keelfs.wire.SectorOutcome;
 import org.keelfs.wire.proto.NodeProto.SectorBatchRequest;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
 
@@ -42,11 +42,11 @@ class FrameSizesTest {
         public CompletableFuture<RpcReply> call(
                 Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
             assertFits(body);
-            var answers = new ArrayList<SectorAnswer>();
+            var answers = new ArrayList<SectorOutcome>();
             try {
                 var batch = (SectorBatchRequest) body;
                 for (var operation : RegisterCodec.decodeRequests(batch, PayloadBuffer.EMPTY)) {
-                    answers.add(new SectorAnswer.Replied(answer(operation.request())));
+                    answers.add(new SectorOutcome.Replied(answer(operation.request())));
                 }
             } catch (GarbledFrameException e) {
                 return CompletableFuture.failedFuture(e);
@@ -98,12 +98,12 @@ class FrameSizesTest {
                         .build();
         var failures = new ArrayList<String>();
         var sink =
-                new AnswerSink() {
+                new ReplySink() {
                     @Override
                     public void onAnswer(
                             NodeId from,
                             RegisterRequest request,
-                            SectorAnswer answer,
+                            SectorOutcome answer,
                             PayloadBuffer frame) {}
 
                     @Override

@@ -31,7 +31,7 @@ import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.GarbledFrameException;
 import org.keelfs.wire.RegisterCodec;
-import org.keelfs.wire.SectorAnswer;
+import org.keelfs.wire.SectorOutcome;
 import org.keelfs.wire.proto.NodeProto.Capability;
 import org.keelfs.wire.proto.NodeProto.SectorBatchRequest;
 
@@ -164,7 +164,7 @@ public final class MemoryNode implements RpcClient {
             fail(result, RpcStatus.UNREACHABLE, 0);
             return;
         }
-        List<SectorAnswer> answers;
+        List<SectorOutcome> answers;
         try {
             answers = carryOut(batch, payload);
         } catch (GarbledFrameException | InvalidProtocolBufferException | RuntimeException e) {
@@ -191,14 +191,14 @@ public final class MemoryNode implements RpcClient {
         }
     }
 
-    private synchronized List<SectorAnswer> carryOut(
+    private synchronized List<SectorOutcome> carryOut(
             SectorBatchRequest batch, PayloadBuffer payload)
             throws GarbledFrameException, InvalidProtocolBufferException {
         frames.incrementAndGet();
         var operations = RegisterCodec.decodeRequests(batch, payload);
         this.operations.addAndGet(operations.size());
         mostAtOnce.accumulateAndGet(operations.size(), Math::max);
-        var answers = new SectorAnswer[operations.size()];
+        var answers = new SectorOutcome[operations.size()];
         for (int i = 0; i < answers.length; i++) {
             var operation = operations.get(i);
             var capability =
@@ -207,10 +207,10 @@ public final class MemoryNode implements RpcClient {
             var membership = new Membership(true, capability.getCreatedEpoch());
             if (capability.getExpiresMs() < System.currentTimeMillis()) {
                 refused.incrementAndGet();
-                answers[i] = new SectorAnswer.CapabilityRefused(true);
+                answers[i] = new SectorOutcome.CapabilityRefused(true);
             } else if (refuses(operation.request())) {
                 answers[i] =
-                        new SectorAnswer.Replied(
+                        new SectorOutcome.Replied(
                                 new RegisterReply.Refused(RegisterReply.Reason.NO_SPACE));
             } else {
                 register.onRequest(i, operation.request(), membership, new Effects(answers));
@@ -225,9 +225,9 @@ public final class MemoryNode implements RpcClient {
     }
 
     private final class Effects implements ReplicaEffects<Integer> {
-        private final SectorAnswer[] answers;
+        private final SectorOutcome[] answers;
 
-        Effects(SectorAnswer[] answers) {
+        Effects(SectorOutcome[] answers) {
             this.answers = answers;
         }
 
@@ -239,13 +239,13 @@ public final class MemoryNode implements RpcClient {
 
         @Override
         public void reply(Integer request, RegisterReply reply, long at) {
-            answers[request] = new SectorAnswer.Replied(reply);
+            answers[request] = new SectorOutcome.Replied(reply);
         }
 
         @Override
         public void replyValues(Integer request, ChunkId chunk, SectorRun run, long at) {
             answers[request] =
-                    new SectorAnswer.Replied(new RegisterReply.Values(table.values(chunk, run)));
+                    new SectorOutcome.Replied(new RegisterReply.Values(table.values(chunk, run)));
         }
     }
 

@@ -15,7 +15,7 @@ import org.keelfs.model.NodeId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
-import org.keelfs.wire.SectorAnswer;
+import org.keelfs.wire.SectorOutcome;
 
 /**
  * A sequential reader with read-ahead, in simulated time. Node 1 is near, and the nodes 2 and 3 are
@@ -26,8 +26,8 @@ class ReadSourcesTest {
     private static final QuorumConfig CONFIG = QuorumConfig.of(64 << 20, 60_000);
     private static final NodeId NEAR = new NodeId(1);
     private static final List<NodeId> NODES = List.of(NEAR, new NodeId(2), new NodeId(3));
-    private static final SectorAnswer VALUES =
-            new SectorAnswer.Replied(new RegisterReply.Values(List.of()));
+    private static final SectorOutcome VALUES =
+            new SectorOutcome.Replied(new RegisterReply.Values(List.of()));
 
     private final ReadSources sources =
             new ReadSources(node -> node.equals(NEAR) ? Distance.RACK : Distance.OTHER, CONFIG);

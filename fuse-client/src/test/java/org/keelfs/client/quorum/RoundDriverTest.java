@@ -28,7 +28,7 @@ import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RoundTimes;
 import org.keelfs.register.WriteOutcome;
 import org.keelfs.register.WriteRound;
-import org.keelfs.wire.SectorAnswer;
+import org.keelfs.wire.SectorOutcome;
 import org.keelfs.wire.proto.MetadataProto.Layout;
 import org.keelfs.wire.proto.MetadataProto.Replica;
 
@@ -111,7 +111,7 @@ class RoundDriverTest {
                 _ -> {
                     chunk.beforeSending = _ -> {};
                     var stored =
-                            new SectorAnswer.Replied(new RegisterReply.Stored(1, Digest.EMPTY));
+                            new SectorOutcome.Replied(new RegisterReply.Stored(1, Digest.EMPTY));
                     for (NodeId node : NODES) {
                         driver.onAnswer(node, round.request(), stored, PayloadBuffer.EMPTY);
                     }

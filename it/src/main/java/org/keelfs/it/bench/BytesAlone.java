@@ -22,7 +22,7 @@ import org.keelfs.crypto.SectorCipher;
 import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
 import org.keelfs.model.Timestamp;
-import org.keelfs.rpc.RpcAuthority;
+import org.keelfs.rpc.RpcAccessPolicy;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcReply;
@@ -72,7 +72,7 @@ public final class BytesAlone {
             var server =
                     node.listen(
                             new InetSocketAddress("127.0.0.1", 0),
-                            RpcAuthority.STORAGE_NODE,
+                            RpcAccessPolicy.STORAGE_NODE,
                             request -> serve(request, log));
             logs.add(log);
             nodes.add(client.connect("127.0.0.1", server.address().getPort(), Role.NODE, 1));

@@ -14,7 +14,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.AttributeChange;
-import org.keelfs.client.api.AttributesAnswer;
+import org.keelfs.client.api.CachedAttributes;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.Created;
 import org.keelfs.client.api.DirectorySink;
@@ -181,9 +181,9 @@ public final class MemoryFileSystem implements FileSystem {
     }
 
     @Override
-    public AttributesAnswer getAttributes(Call call, InodeId inode, boolean forSize) {
+    public CachedAttributes getAttributes(Call call, InodeId inode, boolean forSize) {
         begin(call);
-        return new AttributesAnswer(attributes(inode), validNs);
+        return new CachedAttributes(attributes(inode), validNs);
     }
 
     @Override
@@ -192,7 +192,7 @@ public final class MemoryFileSystem implements FileSystem {
     }
 
     @Override
-    public AttributesAnswer setAttributes(Call call, InodeId inode, AttributeChange change) {
+    public CachedAttributes setAttributes(Call call, InodeId inode, AttributeChange change) {
         Long atime = change.atimeNs();
         Long mtime = change.mtimeNs();
         boolean atimeNow = atime != null && atime == AttributeChange.NOW;

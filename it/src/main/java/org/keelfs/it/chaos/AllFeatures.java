@@ -51,13 +51,13 @@ final class AllFeatures implements AutoCloseable {
         this.steps = steps;
         this.disks = new ChaosDisks(cluster);
         this.admin = new ChaosCommands(cluster, Map.of());
-        this.alice = person("alice");
+        this.alice = user("alice");
         var points =
                 Stream.of("alice.mnt", "bob.mnt", "fresh.mnt").map(cluster.directory()::resolve);
         this.diary = new ChaosVolume(PRIVATE, points.toList(), alice.login());
     }
 
-    private ChaosCommands person(String name) {
+    private ChaosCommands user(String name) {
         return new ChaosCommands(
                 cluster, Map.of("XDG_CONFIG_HOME", cluster.directory().resolve(name).toString()));
     }
@@ -93,7 +93,7 @@ final class AllFeatures implements AutoCloseable {
     }
 
     private void startPrivateVolume() throws IOException {
-        ChaosCommands bob = person("bob");
+        ChaosCommands bob = user("bob");
         alice.require("login " + admin.require("user add alice"));
         bob.require("login " + admin.require("user add bob"));
         admin.require("quota set --new-private-volumes --size 100G --files 1000000");
@@ -106,10 +106,10 @@ final class AllFeatures implements AutoCloseable {
         mount(bob, 2);
     }
 
-    private void mount(ChaosCommands person, int number) throws IOException {
+    private void mount(ChaosCommands userRow, int number) throws IOException {
         Path point = Files.createDirectory(diary.mount(number));
         start(
-                person,
+                userRow,
                 PRIVATE + number,
                 List.of("mount", PRIVATE, point.toString()),
                 () -> cluster.mounted().contains(point));

@@ -32,15 +32,15 @@ public final class HostNamespaces implements AutoCloseable {
 
     /** Makes the hosts, with all links up. */
     public static HostNamespaces make(int count) throws IOException {
-        HostNamespaces room = new HostNamespaces(FarNetwork.reserve(PREFIX), count);
-        Runtime.getRuntime().addShutdownHook(room.atExit);
+        HostNamespaces headroom = new HostNamespaces(FarNetwork.reserve(PREFIX), count);
+        Runtime.getRuntime().addShutdownHook(headroom.atExit);
         try {
-            room.connect();
+            headroom.connect();
         } catch (Throwable e) {
-            room.close();
+            headroom.close();
             throw e;
         }
-        return room;
+        return headroom;
     }
 
     private void connect() {

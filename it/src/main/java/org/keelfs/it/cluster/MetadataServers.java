@@ -48,7 +48,7 @@ public final class MetadataServers {
     private static final long CALL_TIMEOUT_MS = 1_500;
 
     /** The leader hears from each follower several times in this time. */
-    private static final long SILENT_MS = 1_000;
+    private static final long UNRESPONSIVE_MS = 1_000;
 
     private final Cluster cluster;
     private final int count;
@@ -151,7 +151,7 @@ public final class MetadataServers {
     }
 
     private static boolean hasCaughtUp(MemberStatus member) {
-        return member.getSilentMs() < SILENT_MS && member.getLagEntries() == 0;
+        return member.getSilentMs() < UNRESPONSIVE_MS && member.getLagEntries() == 0;
     }
 
     /**

@@ -20,7 +20,7 @@ import org.keelfs.register.RegisterReply;
 import org.keelfs.register.StampMap;
 import org.keelfs.register.StampRun;
 import org.keelfs.rpc.LeaderFinder;
-import org.keelfs.rpc.RpcAuthority;
+import org.keelfs.rpc.RpcAccessPolicy;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
@@ -28,7 +28,7 @@ import org.keelfs.rpc.RpcTransport;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.RegisterCodec;
-import org.keelfs.wire.SectorAnswer;
+import org.keelfs.wire.SectorOutcome;
 import org.keelfs.wire.proto.MetadataProto.ChunkReportRequest;
 import org.keelfs.wire.proto.MetadataProto.DropChunk;
 import org.keelfs.wire.proto.MetadataProto.DropChunksReply;
@@ -79,7 +79,7 @@ final class LightNode {
         var address = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
         int port =
                 transport
-                        .listen(address, RpcAuthority.STORAGE_NODE, this::answer, false)
+                        .listen(address, RpcAccessPolicy.STORAGE_NODE, this::answer, false)
                         .address()
                         .getPort();
         registration =
@@ -205,9 +205,9 @@ final class LightNode {
                                                     .decode(SectorBatchRequest.parser())
                                                     .getOpsList()
                                                     .stream()
-                                                    .<SectorAnswer>map(
+                                                    .<SectorOutcome>map(
                                                             op ->
-                                                                    new SectorAnswer.Replied(
+                                                                    new SectorOutcome.Replied(
                                                                             replyTo(op)))
                                                     .toList())
                                     .message());

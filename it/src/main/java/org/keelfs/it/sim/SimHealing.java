@@ -26,7 +26,7 @@ import org.keelfs.register.WholeChunk;
 import org.keelfs.replicaset.CatchUp;
 import org.keelfs.replicaset.ReplicaPull;
 import org.keelfs.schema.ChunkRow;
-import org.keelfs.security.capability.CapabilityRights;
+import org.keelfs.security.capability.CapabilityPermissions;
 
 /**
  * Drives changes of the replica set, as the metadata server's healer does. Gives up waiting at
@@ -289,7 +289,7 @@ final class SimHealing {
                                 row.id(), row.epoch(), cluster.whole(), late, null, true),
                         new RegisterRequest.Write(
                                 row.id(), row.epoch(), cluster.whole(), late, null, false))) {
-            if ((cluster.rules.rightsOfPeer() & CapabilityRights.allowing(erase)) != 0) {
+            if ((cluster.rules.rightsOfPeer() & CapabilityPermissions.allowing(erase)) != 0) {
                 cluster.trace("%s lies: %s", liar.id, erase);
                 ask(row, liar, peer, erase, _ -> {});
             }

@@ -13,13 +13,13 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.Invariant;
 import org.keelfs.lease.LeaseMode;
-import org.keelfs.metadata.layout.rules.ChunkAnswer;
 import org.keelfs.metadata.layout.rules.ChunkChange;
 import org.keelfs.metadata.layout.rules.ChunkRequest;
-import org.keelfs.metadata.layout.rules.ChunkWant;
+import org.keelfs.metadata.layout.rules.ChunkResult;
 import org.keelfs.metadata.layout.rules.Epochs;
 import org.keelfs.metadata.layout.rules.Fences;
 import org.keelfs.metadata.layout.rules.LayoutTable;
+import org.keelfs.metadata.layout.rules.RequestedChunk;
 import org.keelfs.metadata.lease.table.LeaseReturn;
 import org.keelfs.metadata.namespace.Copies;
 import org.keelfs.metadata.namespace.RootDirectory;
@@ -86,13 +86,13 @@ final class SimMetadata implements SimLeases.Port {
     private boolean changing;
 
     private static final class Asked extends ChunkRequest {
-        final ChunkWant want;
+        final RequestedChunk want;
         final Consumer<SimLayout> reply;
 
         /** Lets other sessions have leases again, after a recall. */
         Runnable release = () -> {};
 
-        Asked(SessionId session, ChunkWant want, Consumer<SimLayout> reply) {
+        Asked(SessionId session, RequestedChunk want, Consumer<SimLayout> reply) {
             super(session, VOLUME, List.of(want));
             this.want = want;
             this.reply = reply;
@@ -268,7 +268,7 @@ final class SimMetadata implements SimLeases.Port {
 
     // ---- layouts ----
 
-    void layout(SessionId session, ChunkWant want, Consumer<SimLayout> reply) {
+    void layout(SessionId session, RequestedChunk want, Consumer<SimLayout> reply) {
         var request = new Asked(session, want, reply);
         asked.add(request);
         goOn(request);
@@ -276,8 +276,10 @@ final class SimMetadata implements SimLeases.Port {
 
     /** The layout that goes with a grant of READ, or null. */
     @Nullable SimLayout layoutWithGrant(SessionId session) {
-        var want = new ChunkWant(file(), 0, false, new byte[0], 0, false, ChunkWant.Use.READ);
-        ChunkAnswer answer =
+        var want =
+                new RequestedChunk(
+                        file(), 0, false, new byte[0], 0, false, RequestedChunk.Use.READ);
+        ChunkResult answer =
                 layouts.withGrant(
                         new Asked(session, want, _ -> {}), tables, cluster.scheduler.nowNs());
         return answer == null ? null : describe(answer);
@@ -343,7 +345,7 @@ final class SimMetadata implements SimLeases.Port {
         }
     }
 
-    private SimLayout describe(ChunkAnswer answer) {
+    private SimLayout describe(ChunkResult answer) {
         var row = answer.chunk();
         formerWriter.onUsed(row);
         var origin = row == null ? null : originOf(row);

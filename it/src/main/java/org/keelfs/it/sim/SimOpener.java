@@ -6,8 +6,8 @@ import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
-import org.keelfs.metadata.layout.rules.ChunkWant;
-import org.keelfs.metadata.layout.rules.ChunkWant.Use;
+import org.keelfs.metadata.layout.rules.RequestedChunk;
+import org.keelfs.metadata.layout.rules.RequestedChunk.Use;
 import org.keelfs.model.NodeId;
 import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.ChunkGrant.Mode;
@@ -155,7 +155,7 @@ final class SimOpener {
         opening = true;
         var known = newEpoch && layout != null ? layout.chunk() : null;
         var want =
-                new ChunkWant(
+                new RequestedChunk(
                         cluster.metadata.file(),
                         index,
                         use == Use.CHANGE,
@@ -187,7 +187,7 @@ final class SimOpener {
                                 cluster.rules.yieldsBefore(yieldsAsked, client.yields())));
     }
 
-    private void onLayout(ChunkWant want, SimLayout answer, long yields) {
+    private void onLayout(RequestedChunk want, SimLayout answer, long yields) {
         if (answer.refusal() == Errno.EAGAIN) {
             var session = client.session();
             client.later(

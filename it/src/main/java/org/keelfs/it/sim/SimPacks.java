@@ -21,7 +21,7 @@ import org.keelfs.metadata.transaction.DrawIdsTransaction;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.InodeId;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.namespace.Packs;
 import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.ValueRun;
@@ -77,14 +77,16 @@ final class SimPacks {
         boolean cloned = read.chunk().equals(tables.chunkAt(metadata.clone, 0));
         var at = new ChunkPosition(cloned ? metadata.clone : metadata.file(), 0);
         if (!succeeds(
-                () -> rules.require(tables, SessionRights.ROOT, at, read.chunk(), read.epoch()))) {
+                () ->
+                        rules.require(
+                                tables, SessionPrivileges.ROOT, at, read.chunk(), read.epoch()))) {
             return Optional.empty();
         }
         PackRow equal = tables.packs().withFingerprint(SimMetadata.VOLUME, form.fingerprint());
         var draft =
                 new PackDraft(
                         read.session(),
-                        SessionRights.ROOT,
+                        SessionPrivileges.ROOT,
                         at,
                         read.chunk(),
                         read.epoch(),

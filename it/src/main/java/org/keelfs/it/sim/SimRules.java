@@ -37,7 +37,7 @@ import org.keelfs.replicaset.CatchUp;
 import org.keelfs.replicaset.ReplicaPull;
 import org.keelfs.schema.ChunkRow;
 import org.keelfs.schema.Tables;
-import org.keelfs.security.capability.CapabilityRights;
+import org.keelfs.security.capability.CapabilityPermissions;
 
 /**
  * Makes the product's state machines for a simulated cluster. A mutant returns a broken subclass or
@@ -86,7 +86,7 @@ public class SimRules {
 
     /** The rights of a node at the peers from which it catches up. */
     public int rightsOfPeer() {
-        return CapabilityRights.OF_PEER;
+        return CapabilityPermissions.OF_PEER;
     }
 
     /** Whether tables are inconsistent on purpose, so that their invariants mean nothing. */

@@ -7,7 +7,7 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
 import org.keelfs.it.sim.SimSnapshotCounts.SnapshotCase;
-import org.keelfs.metadata.layout.rules.ChunkWant;
+import org.keelfs.metadata.layout.rules.RequestedChunk;
 import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.ChunkSession;
 import org.keelfs.register.ReadOutcome;
@@ -88,14 +88,14 @@ final class SimSharedChunk {
         var askers = List.copyOf(waiting);
         waiting.clear();
         var want =
-                new ChunkWant(
+                new RequestedChunk(
                         cluster.metadata.file(),
                         index,
                         askers.stream().anyMatch(SimSharedChunk::writes),
                         new byte[1],
                         endedEpoch,
                         endedEpoch != 0,
-                        ChunkWant.Use.SHARED);
+                        RequestedChunk.Use.SHARED);
         var from = client.session();
         long yieldsAsked = client.yields();
         client.<SimLayout>askInAnySession(

@@ -9,7 +9,7 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.it.sim.SimSnapshotCounts.SnapshotCase;
 import org.keelfs.lease.LeaseMode;
-import org.keelfs.metadata.layout.rules.ChunkWant;
+import org.keelfs.metadata.layout.rules.RequestedChunk;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.SessionId;
 import org.keelfs.register.ChunkGrant;
@@ -91,14 +91,14 @@ final class SimSnapshotReader {
     private void ask(ChunkPosition at) {
         long known = ended.getOrDefault(at, 0L);
         var want =
-                new ChunkWant(
+                new RequestedChunk(
                         at.inode(),
                         at.index(),
                         false,
                         new byte[0],
                         known,
                         known != 0,
-                        ChunkWant.Use.READ);
+                        RequestedChunk.Use.READ);
         SessionId from = client.session();
         client.<SimLayout>askInAnySession(
                 reply -> {

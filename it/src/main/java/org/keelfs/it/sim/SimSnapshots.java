@@ -9,7 +9,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.it.check.SnapshotReads;
 import org.keelfs.it.sim.SimSnapshotCounts.SnapshotCase;
-import org.keelfs.metadata.layout.rules.ChunkAnswer;
+import org.keelfs.metadata.layout.rules.ChunkResult;
 import org.keelfs.metadata.snapshot.CreateSnapshotTransaction;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.SessionId;
@@ -160,7 +160,7 @@ final class SimSnapshots {
     }
 
     /** Seals a chunk for readers, as the server does. Passes on whether it is OPEN. */
-    void settle(ChunkAnswer unsettled, Consumer<Boolean> then) {
+    void settle(ChunkResult unsettled, Consumer<Boolean> then) {
         ChunkRow row = Objects.requireNonNull(unsettled.chunk());
         var grant =
                 new ChunkGrant(

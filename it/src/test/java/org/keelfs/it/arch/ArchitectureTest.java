@@ -380,12 +380,20 @@ final class ArchitectureTest {
         @Test
         void blockDevicesUseFilesAndTheQuorum() {
             clientPackageUses(
-                    "block", "api", "volume", "pack", "rights", "data", "quorum", "meta", "lock");
+                    "block",
+                    "api",
+                    "volume",
+                    "pack",
+                    "permissions",
+                    "data",
+                    "quorum",
+                    "meta",
+                    "lock");
         }
 
         @Test
-        void rightsDecorateTheFileSystem() {
-            clientPackageUses("rights", "api", "vfs", "meta", "lease");
+        void permissionsDecorateTheFileSystem() {
+            clientPackageUses("permissions", "api", "vfs", "meta", "lease");
         }
 
         @Test

@@ -183,10 +183,10 @@ final class ChunkStoreCommandsTest {
 
     /** The user may read everything, because a checkout may be private. */
     private List<String> command(String variable, String line) {
-        String rights =
+        String privileges =
                 "setpriv --reuid=%1$d --regid=%1$d --clear-groups --securebits=+no_setuid_fixup --inh-caps=+dac_read_search --ambient-caps=+dac_read_search"
                         .formatted(USER);
-        var words = new ArrayList<>(List.of(rights.split(" ")));
+        var words = new ArrayList<>(List.of(privileges.split(" ")));
         // A process in the background of a shell inherits an ignored SIGINT.
         words.addAll(
                 List.of(

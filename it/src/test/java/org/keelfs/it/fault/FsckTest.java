@@ -198,9 +198,9 @@ final class FsckTest {
     private void opensChunksFromOneReplica(Cluster cluster) {
         cluster.kill9("node1");
         cluster.kill9("node2");
-        String silent = fsck(cluster, LEFT, "--repair", "--from-one-replica");
-        assertTrue(silent.contains("left unusable main:/data/"), silent);
-        assertTrue(!silent.contains("repaired unusable"), silent);
+        String unresponsive = fsck(cluster, LEFT, "--repair", "--from-one-replica");
+        assertTrue(unresponsive.contains("left unusable main:/data/"), unresponsive);
+        assertTrue(!unresponsive.contains("repaired unusable"), unresponsive);
         for (String node : List.of("node1", "node2")) {
             cluster.admin("node", "remove", node, "--force").orThrow();
         }

@@ -47,7 +47,7 @@ final class FullClusterTest {
     }
 
     @BeforeEach
-    void makeRoom() {
+    void freeCapacity() {
         if (cluster.environment().remove("KEELFS_RESERVE") != null) {
             cluster.stop("node1");
         }
@@ -117,7 +117,7 @@ final class FullClusterTest {
         assertEquals(
                 137, shell("timeout -s KILL 2 cat $B/late/new || exit").exitCode(), "cat waits");
         shell("rm $A/late/1 $B/late/2; seq 9 | cmp - $B/late/old").orThrow();
-        makeRoom();
+        freeCapacity();
         shell("seq 5000 | cmp - $B/late/new").orThrow();
     }
 
@@ -127,7 +127,7 @@ final class FullClusterTest {
     void aMountThatWaitsForRoomIsNotEvicted() {
         fillAfterClose("long");
         shell("for i in 1 2; do if cat $B/long/new; then exit 1; fi; done").orThrow();
-        makeRoom();
+        freeCapacity();
         shell("seq 5000 | cmp - $B/long/new").orThrow();
         assertFalse(cluster.log("mount1").contains("is gone: caches"), cluster.log("mount1"));
         assertFalse(cluster.log("mount1").contains("was suspended"), cluster.log("mount1"));
@@ -193,7 +193,7 @@ final class FullClusterTest {
         assertTruncatesTo("other", 1_000_001);
         shell("truncate -s 0 $A/last; test ! -s $B/last; rm $A/last").orThrow();
 
-        makeRoom();
+        freeCapacity();
         shell("truncate -s 1000001 first; truncate -s 2M first $B/other; cmp first $A/other")
                 .orThrow();
     }

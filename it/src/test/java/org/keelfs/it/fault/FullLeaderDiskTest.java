@@ -56,7 +56,7 @@ final class FullLeaderDiskTest {
     }
 
     @AfterEach
-    void makeRoom() {
+    void freeCapacity() {
         Shell.bash(directory, Map.of(), "rm -f run/data/metadata*/other", SHELL).orThrow();
         cluster.up();
         cluster.servers().assertEqualTables();

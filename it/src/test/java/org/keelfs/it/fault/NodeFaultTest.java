@@ -109,18 +109,18 @@ final class NodeFaultTest {
 
     @Test
     void aNewFileWaitsForAMajorityLikeAnOldOne() {
-        List<String> silent = List.of("node1", "node3");
-        silent.forEach(cluster::pause);
+        List<String> unresponsive = List.of("node1", "node3");
+        unresponsive.forEach(cluster::pause);
         try {
             // After three heartbeats the metadata server takes them for dead.
             var write =
                     cluster.inBackground(
                             "sleep 2.5; echo new > late; sync -d late; cat late", SHELL);
             cluster.shell("sleep 3.5", SHELL).orThrow();
-            silent.forEach(cluster::resume);
+            unresponsive.forEach(cluster::resume);
             assertEquals("new\n", write.join(SHELL).orThrow());
         } finally {
-            silent.forEach(cluster::resume);
+            unresponsive.forEach(cluster::resume);
         }
     }
 

@@ -24,7 +24,7 @@ import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.FarNetwork;
 import org.keelfs.it.cluster.Shell;
 import org.keelfs.it.cluster.Tags;
-import org.keelfs.rpc.RpcAuthority;
+import org.keelfs.rpc.RpcAccessPolicy;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcTransport;
 import org.keelfs.rpc.Rpcs;
@@ -142,7 +142,7 @@ final class QuicMountTest {
             int port =
                     server.listen(
                                     new InetSocketAddress("0.0.0.0", 0),
-                                    RpcAuthority.STORAGE_NODE,
+                                    RpcAccessPolicy.STORAGE_NODE,
                                     request -> request.reply(body))
                             .address()
                             .getPort();

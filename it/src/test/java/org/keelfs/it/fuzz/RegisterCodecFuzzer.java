@@ -22,7 +22,7 @@ import org.keelfs.register.ValueRun;
 import org.keelfs.wire.GarbledFrameException;
 import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.RegisterCodec.Operation;
-import org.keelfs.wire.SectorAnswer;
+import org.keelfs.wire.SectorOutcome;
 import org.keelfs.wire.proto.NodeProto.SectorBatchReply;
 import org.keelfs.wire.proto.NodeProto.SectorBatchRequest;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
@@ -152,7 +152,7 @@ class RegisterCodecFuzzer {
                         new RegisterReply.Unsealed(6),
                         new RegisterReply.Refused(RegisterReply.Reason.DAMAGED));
         return RegisterCodec.encodeReplies(
-                        replies.stream().<SectorAnswer>map(SectorAnswer.Replied::new).toList())
+                        replies.stream().<SectorOutcome>map(SectorOutcome.Replied::new).toList())
                 .message()
                 .toByteArray();
     }

@@ -40,7 +40,7 @@ import org.keelfs.model.Payload;
 import org.keelfs.node.RunningNode;
 import org.keelfs.node.StorageNodeConfig;
 import org.keelfs.rpc.Rpc;
-import org.keelfs.rpc.RpcAuthority;
+import org.keelfs.rpc.RpcAccessPolicy;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcException;
@@ -327,7 +327,7 @@ final class ServerFuzzerTest {
         boolean all = random.nextInt(5) == 0;
         return messages.pick(
                 Rpcs.all().stream()
-                        .filter(method -> RpcAuthority.METADATA_SERVER.allows(role, method))
+                        .filter(method -> RpcAccessPolicy.METADATA_SERVER.allows(role, method))
                         .filter(method -> all || !rare.contains(method))
                         .toList());
     }

@@ -65,11 +65,11 @@ final class GroupMonitoringTest {
 
             cluster.kill9(first);
             String leader = address(cluster, cluster.servers().leaderAfter(first));
-            String silent = "keelfs_metadata_member_up{server=\"" + first + "\"} 0.0";
+            String unresponsive = "keelfs_metadata_member_up{server=\"" + first + "\"} 0.0";
             Cluster.await(
                     SHELL,
                     "a silent member",
-                    () -> get(leader, "/metrics", token).contains(silent));
+                    () -> get(leader, "/metrics", token).contains(unresponsive));
             assertHas("keelfs_metadata_leader 1.0", get(leader, "/metrics", token));
             assertHas("HTTP/1.1 401", get(leader, "/metrics", "wrong"));
             Shell.Result status = cluster.admin("status");

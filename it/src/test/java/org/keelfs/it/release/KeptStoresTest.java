@@ -166,9 +166,9 @@ final class KeptStoresTest {
     }
 
     private static void assertPeople(Tables tables) {
-        assertEquals(List.of("staff"), requireNonNull(tables.people().person("alice")).groups());
-        assertEquals(VolumeRole.WRITER, tables.people().role("staff", "main"));
-        var bob = tables.people().member(volume(tables, "diary").id(), "bob");
+        assertEquals(List.of("staff"), requireNonNull(tables.users().user("alice")).groups());
+        assertEquals(VolumeRole.WRITER, tables.users().role("staff", "main"));
+        var bob = tables.users().member(volume(tables, "diary").id(), "bob");
         assertEquals(VolumeRole.READER, requireNonNull(bob).role());
         assertTrue(tables.revocations().stream().anyMatch(row -> row.name().equals("stolen")));
     }

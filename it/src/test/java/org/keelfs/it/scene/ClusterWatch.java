@@ -20,7 +20,7 @@ record ClusterWatch(Simulation run) {
     private static final long LIMIT_NS = 180 * S;
 
     /** The leader hears from each follower several times in this time. */
-    private static final long SILENT_MS = 1_000;
+    private static final long UNRESPONSIVE_MS = 1_000;
 
     /** Asks only once a second, because a new connection for each question costs much CPU time. */
     void await(String what, Predicate<StatusReply> condition) {
@@ -51,7 +51,7 @@ record ClusterWatch(Simulation run) {
     }
 
     private static boolean hasCaughtUp(MemberStatus member) {
-        return member.getSilentMs() < SILENT_MS && member.getLagEntries() == 0;
+        return member.getSilentMs() < UNRESPONSIVE_MS && member.getLagEntries() == 0;
     }
 
     /** Waits until another metadata server than this one leads, and returns it. */

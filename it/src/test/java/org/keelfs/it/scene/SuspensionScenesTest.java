@@ -55,11 +55,11 @@ final class SuspensionScenesTest {
     @Scene("programs=0")
     void readingElsewhereCostsNoUnsentData(Simulation run) {
         prepare(run);
-        try (Descriptor unsent = write(laptop, OF_LAPTOP)) {
+        try (Descriptor pendingChanges = write(laptop, OF_LAPTOP)) {
             try (var _ = disconnectLaptop(run)) {
                 read(desktop);
             }
-            unsent.fsync(false);
+            pendingChanges.fsync(false);
         }
         assertEquals(OF_LAPTOP, read(desktop));
     }
@@ -81,23 +81,23 @@ final class SuspensionScenesTest {
     @Scene("programs=0")
     void lateDataDoesNotReplaceSyncedData(Simulation run) {
         prepare(run);
-        try (Descriptor unsent = write(laptop, OF_LAPTOP)) {
+        try (Descriptor pendingChanges = write(laptop, OF_LAPTOP)) {
             try (var _ = disconnectLaptop(run)) {
                 writeAndSync(desktop, OF_DESKTOP);
             }
-            assertDesktopWins(() -> unsent.fsync(false));
+            assertDesktopWins(() -> pendingChanges.fsync(false));
         }
     }
 
     @Scene("programs=0")
     void aConflictOutlastsARestartOfTheServer(Simulation run) {
         prepare(run);
-        try (Descriptor unsent = write(laptop, OF_LAPTOP)) {
+        try (Descriptor pendingChanges = write(laptop, OF_LAPTOP)) {
             try (var _ = disconnectLaptop(run)) {
                 writeAndSync(desktop, OF_DESKTOP);
                 run.faults().begin(FaultKind.KILL, run.cluster().leader()).close();
             }
-            assertDesktopWins(() -> unsent.fsync(false));
+            assertDesktopWins(() -> pendingChanges.fsync(false));
         }
     }
 
@@ -108,13 +108,13 @@ final class SuspensionScenesTest {
     @Scene("programs=0 mount.dirty-age=30s")
     void lateDataDoesNotReplaceNewerBufferedData(Simulation run) {
         prepare(run);
-        try (Descriptor unsent = write(laptop, OF_LAPTOP)) {
+        try (Descriptor pendingChanges = write(laptop, OF_LAPTOP)) {
             Injected outage = disconnectLaptop(run);
             try (Descriptor newer = write(desktop, OF_DESKTOP)) {
                 outage.close();
                 newer.fsync(false);
             }
-            assertDesktopWins(() -> unsent.fsync(false));
+            assertDesktopWins(() -> pendingChanges.fsync(false));
         }
     }
 
@@ -177,7 +177,7 @@ final class SuspensionScenesTest {
     void aSuspensionThatIsNotCommittedBreaksNoLease(Simulation run) {
         prepare(run);
         ServerHost leader = run.cluster().leader();
-        try (Descriptor unsent = write(laptop, OF_LAPTOP)) {
+        try (Descriptor pendingChanges = write(laptop, OF_LAPTOP)) {
             Injected outage = disconnectLaptop(run);
             try (var _ = cutFromPeersAtSuspension(run, leader)) {
                 var seen =
@@ -190,7 +190,7 @@ final class SuspensionScenesTest {
                         seen.join() == OF_LAPTOP || wasSuspended,
                         "a read has missed the write of a session that was never suspended");
             }
-            unsent.fsync(false);
+            pendingChanges.fsync(false);
         }
         assertEquals(OF_LAPTOP, read(desktop));
     }

@@ -25,7 +25,7 @@ import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.StoreDamage;
 import org.keelfs.it.history.HistoryRun;
-import org.keelfs.it.rights.Devices;
+import org.keelfs.it.permissions.Devices;
 
 /**
  * The promises and features of the README on one cluster: three metadata servers, four nodes and

@@ -11,7 +11,7 @@ import org.keelfs.metadata.access.SessionPermissions.Use;
 import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.namespace.CloneCommand;
 import org.keelfs.namespace.CommandOutcome;
@@ -52,10 +52,10 @@ public final class CommandGate {
      */
     public static @Nullable Errno refusal(
             Tables tables, SessionRow session, Reachability reach, IssuedCommand issued) {
-        SessionRights rights = session.rights();
+        SessionPrivileges privileges = session.privileges();
         NamespaceCommand<?> command = issued.command();
 
-        if (rights.role() == VolumeRole.READER
+        if (privileges.role() == VolumeRole.READER
                 && !(command instanceof PinCommand)
                 && !command.isUnseen()) {
             return Errno.EROFS;
@@ -63,7 +63,7 @@ public final class CommandGate {
         if (changesSnapshot(command)) {
             return Errno.EROFS;
         }
-        if (hasCaller(command) && !speaksFor(rights, issued.caller())) {
+        if (hasCaller(command) && !speaksFor(privileges, issued.caller())) {
             return Errno.EPERM;
         }
         for (InodeId id : named(command)) {
@@ -90,11 +90,11 @@ public final class CommandGate {
         return !(command instanceof PinCommand || command instanceof WriteBackCommand);
     }
 
-    private static boolean speaksFor(SessionRights rights, Caller caller) {
+    private static boolean speaksFor(SessionPrivileges privileges, Caller caller) {
         return caller.capabilities() == 0
-                && rights.hasUid(caller.uid())
-                && rights.hasGid(caller.gid())
-                && Arrays.stream(caller.groups()).allMatch(rights::hasGid);
+                && privileges.hasUid(caller.uid())
+                && privileges.hasGid(caller.gid())
+                && Arrays.stream(caller.groups()).allMatch(privileges::hasGid);
     }
 
     /** The inodes that a command names by their numbers. */
@@ -116,7 +116,10 @@ public final class CommandGate {
 
     /** Runs a command at its place in the log, with the second check: modes and ACLs. */
     public static CommandOutcome run(
-            NamespaceTables tables, SessionRights rights, IssuedCommand issued, Origin origin) {
+            NamespaceTables tables,
+            SessionPrivileges privileges,
+            IssuedCommand issued,
+            Origin origin) {
         Errno refusal = issued.refusal();
         if (refusal == Errno.ESTALE
                 && issued.command() instanceof PinCommand pin
@@ -131,8 +134,9 @@ public final class CommandGate {
         if (changesSnapshot(issued.command()) || hidesSnapshots(tables, issued.command())) {
             return CommandOutcome.failed(Errno.EROFS);
         }
-        return rights.isLimited()
-                ? runLimited(tables, rights, issued.command(), withAllGroups(rights, origin))
+        return privileges.isUnprivileged()
+                ? runLimited(
+                        tables, privileges, issued.command(), withAllGroups(privileges, origin))
                 : issued.command().run(tables, origin);
     }
 
@@ -159,13 +163,13 @@ public final class CommandGate {
 
     private static <P> CommandOutcome runLimited(
             NamespaceTables tables,
-            SessionRights rights,
+            SessionPrivileges privileges,
             NamespaceCommand<P> command,
             Origin origin) {
         P plan;
         try {
             plan = command.check(tables, origin);
-            requireRights(tables, rights, command, origin.volume());
+            requirePermissions(tables, privileges, command, origin.volume());
         } catch (FsException refused) {
             return CommandOutcome.failed(refused.errno());
         }
@@ -176,12 +180,12 @@ public final class CommandGate {
      * Adds all of a user's groups to the caller. A group can have fewer permissions than "other",
      * so a user must not be able to omit one.
      */
-    private static Origin withAllGroups(SessionRights rights, Origin origin) {
-        if (!rights.isPerson()) {
+    private static Origin withAllGroups(SessionPrivileges privileges, Origin origin) {
+        if (!privileges.isLoggedInUser()) {
             return origin;
         }
         int[] groups =
-                rights.gids().ranges().stream()
+                privileges.gids().ranges().stream()
                         .flatMapToInt(
                                 range ->
                                         IntStream.range(0, (int) range.count())
@@ -191,16 +195,19 @@ public final class CommandGate {
         return new Origin(origin.session(), origin.volume(), caller, origin.timeNs());
     }
 
-    private static void requireRights(
-            NamespaceTables tables, SessionRights rights, NamespaceCommand<?> command, int volume) {
+    private static void requirePermissions(
+            NamespaceTables tables,
+            SessionPrivileges privileges,
+            NamespaceCommand<?> command,
+            int volume) {
         BiPredicate<InodeId, Integer> has =
                 (id, mask) ->
                         SessionPermissions.has(
-                                tables, rights, NamespaceReads.inode(tables, volume, id), mask);
+                                tables, privileges, NamespaceReads.inode(tables, volume, id), mask);
         BiPredicate<InodeId, Use> may =
                 (id, use) ->
                         SessionPermissions.allows(
-                                tables, rights, NamespaceReads.inode(tables, volume, id), use);
+                                tables, privileges, NamespaceReads.inode(tables, volume, id), use);
         boolean allowed =
                 switch (command) {
                     case WriteBackCommand c ->

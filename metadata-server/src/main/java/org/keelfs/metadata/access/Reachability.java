@@ -7,7 +7,7 @@ import java.util.Set;
 import java.util.function.Predicate;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.LinkRow;
 import org.keelfs.schema.Tables;
@@ -41,7 +41,7 @@ public final class Reachability {
 
     private final Tables tables;
     private final SessionId session;
-    private final SessionRights rights;
+    private final SessionPrivileges privileges;
     private final Predicate<InodeId> isLeased;
     private final Set<InodeId> reached = new LinkedHashSet<>();
     private int steps;
@@ -51,10 +51,13 @@ public final class Reachability {
      * @param isLeased whether the session has a lease on an inode
      */
     public Reachability(
-            Tables tables, SessionId session, SessionRights rights, Predicate<InodeId> isLeased) {
+            Tables tables,
+            SessionId session,
+            SessionPrivileges privileges,
+            Predicate<InodeId> isLeased) {
         this.tables = tables;
         this.session = session;
-        this.rights = rights;
+        this.privileges = privileges;
         this.isLeased = isLeased;
     }
 
@@ -62,7 +65,7 @@ public final class Reachability {
      * @param row an inode of the session's volume
      */
     public boolean includes(InodeRow row) {
-        if (!rights.isLimited() || isHeld(row.id())) {
+        if (!privileges.isUnprivileged() || isHeld(row.id())) {
             return true;
         }
         if (row.isDirectory()) {
@@ -92,7 +95,7 @@ public final class Reachability {
             InodeRow row = tables.inode(at);
             if (row == null
                     || !SessionPermissions.allows(
-                            tables, rights, row, SessionPermissions.Use.SEARCH)) {
+                            tables, privileges, row, SessionPermissions.Use.SEARCH)) {
                 return false;
             }
             way.add(at);

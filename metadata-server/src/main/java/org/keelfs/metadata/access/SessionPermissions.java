@@ -3,7 +3,7 @@ package org.keelfs.metadata.access;
 import java.util.List;
 import org.keelfs.base.Errno;
 import org.keelfs.model.Attributes;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.namespace.InodeEdit;
 import org.keelfs.namespace.Modes;
@@ -38,41 +38,43 @@ public final class SessionPermissions {
     private SessionPermissions() {}
 
     public static boolean allows(
-            NamespaceTables tables, SessionRights rights, InodeRow row, Use use) {
+            NamespaceTables tables, SessionPrivileges privileges, InodeRow row, Use use) {
         if (use == Use.WRITE && row.id().isInSnapshot()) {
             return false;
         }
-        if (!rights.isLimited()) {
+        if (!privileges.isUnprivileged()) {
             return true;
         }
         return switch (use) {
             case STAT -> true;
-            case SEARCH -> has(tables, rights, row, Modes.EXECUTE);
+            case SEARCH -> has(tables, privileges, row, Modes.EXECUTE);
             case READ ->
-                    has(tables, rights, row, Modes.READ)
+                    has(tables, privileges, row, Modes.READ)
                             || (!row.isDirectory()
-                                    && (has(tables, rights, row, Modes.WRITE)
-                                            || has(tables, rights, row, Modes.EXECUTE)));
+                                    && (has(tables, privileges, row, Modes.WRITE)
+                                            || has(tables, privileges, row, Modes.EXECUTE)));
             case WRITE ->
-                    rights.role() == VolumeRole.WRITER
+                    privileges.role() == VolumeRole.WRITER
                             && !row.hasFlag(InodeEdit.IMMUTABLE)
-                            && has(tables, rights, row, row.isDirectory() ? ALL : Modes.WRITE);
+                            && has(tables, privileges, row, row.isDirectory() ? ALL : Modes.WRITE);
         };
     }
 
     /** The errno for a use that is not allowed. */
-    public static Errno refusal(SessionRights rights, Use use) {
-        return use == Use.WRITE && rights.role() == VolumeRole.READER ? Errno.EROFS : Errno.EACCES;
+    public static Errno refusal(SessionPrivileges privileges, Use use) {
+        return use == Use.WRITE && privileges.role() == VolumeRole.READER
+                ? Errno.EROFS
+                : Errno.EACCES;
     }
 
     /** The extended attributes that the session may see. */
     public static List<XattrRow> xattrs(
-            NamespaceTables tables, SessionRights rights, InodeRow row) {
+            NamespaceTables tables, SessionPrivileges privileges, InodeRow row) {
         List<XattrRow> all = NamespaceReads.xattrs(tables, row);
-        if (all.isEmpty() || !rights.isLimited()) {
+        if (all.isEmpty() || !privileges.isUnprivileged()) {
             return all;
         }
-        boolean reads = allows(tables, rights, row, Use.READ);
+        boolean reads = allows(tables, privileges, row, Use.READ);
         return all.stream()
                 .filter(xattr -> Xattrs.isShownWithoutCapability(xattr.name(), reads))
                 .toList();
@@ -81,20 +83,21 @@ public final class SessionPermissions {
     /**
      * @param mask of access(2)
      */
-    static boolean has(NamespaceTables tables, SessionRights rights, InodeRow row, int mask) {
+    static boolean has(
+            NamespaceTables tables, SessionPrivileges privileges, InodeRow row, int mask) {
         Attributes inode = row.attributes();
-        if (rights.hasUid(inode.uid())) {
+        if (privileges.hasUid(inode.uid())) {
             return true;
         }
         boolean listed = row.hasXattrBit(InodeRow.ACCESS_ACL) && (inode.mode() & 0070) != 0;
         // A host may act as a user without any group, but a user's session always has the user's
         // groups.
-        if (!rights.isPerson() && (inode.mode() & mask) == mask) {
+        if (!privileges.isLoggedInUser() && (inode.mode() & mask) == mask) {
             return true;
         }
         if (listed) {
-            return Permissions.accessAcl(tables, row).allows(rights, inode.gid(), mask);
+            return Permissions.accessAcl(tables, row).allows(privileges, inode.gid(), mask);
         }
-        return ((rights.hasGid(inode.gid()) ? inode.mode() >> 3 : inode.mode()) & mask) == mask;
+        return ((privileges.hasGid(inode.gid()) ? inode.mode() >> 3 : inode.mode()) & mask) == mask;
     }
 }

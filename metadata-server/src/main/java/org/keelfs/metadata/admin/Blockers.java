@@ -91,6 +91,6 @@ public final class Blockers {
                 .setDirectory(directory == null ? 0 : directory.value())
                 .setHolder(session == null ? "session " + holder : session.description())
                 .setDisconnected(session == null || session.peer() == null)
-                .setSilentMs(leases.silentNs(holder, clock.nanoTime()) / 1_000_000);
+                .setSilentMs(leases.unresponsiveNs(holder, clock.nanoTime()) / 1_000_000);
     }
 }

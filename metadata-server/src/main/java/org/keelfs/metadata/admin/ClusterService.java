@@ -9,18 +9,18 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
 import org.keelfs.metadata.heal.Healer;
 import org.keelfs.metadata.heal.SetHealingTransaction;
-import org.keelfs.metadata.log.CallAnswers;
+import org.keelfs.metadata.log.CallReplies;
 import org.keelfs.metadata.log.MetadataGroup;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.namespace.VolumeRemovals;
 import org.keelfs.metadata.nodes.NodeTable;
-import org.keelfs.metadata.people.Accounts;
-import org.keelfs.metadata.people.PeopleLists;
 import org.keelfs.metadata.service.Wire;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.metadata.transaction.CreateVolumeTransaction;
+import org.keelfs.metadata.users.Accounts;
+import org.keelfs.metadata.users.UserLists;
 import org.keelfs.model.SessionId;
 import org.keelfs.report.Units;
 import org.keelfs.rpc.RpcException;
@@ -115,9 +115,7 @@ public final class ClusterService {
         if (request.getRootHosts() && rpc.role() == Role.ADMIN) {
             long nowMs = clock.wallNs() / 1_000_000;
             reply.addAllRootHosts(
-                    log.read(
-                            tables ->
-                                    new PeopleLists(tables, nowMs).rootHosts(sessions.holders())));
+                    log.read(tables -> new UserLists(tables, nowMs).rootHosts(sessions.holders())));
         }
         reply.addAllVolumeRemovals(removals(rpc));
         rpc.reply(reply.addAllMembers(group.status()).build());
@@ -134,7 +132,7 @@ public final class ClusterService {
             rpc.fail(RpcStatus.UNREACHABLE, "the mount is not connected");
             return;
         }
-        CallAnswers.send(
+        CallReplies.send(
                 rpc,
                 peer.call(
                         Rpcs.DIAGNOSE, DiagnoseRequest.getDefaultInstance(), DIAGNOSE_TIMEOUT_MS));
@@ -260,7 +258,7 @@ public final class ClusterService {
                                     } else if (Futures.cause(failure) instanceof FsException e) {
                                         rpc.reply(Rpcs.VOLUME.refusal(e));
                                     } else {
-                                        CallAnswers.fail(rpc, failure);
+                                        CallReplies.fail(rpc, failure);
                                     }
                                 },
                                 executor);
@@ -268,7 +266,7 @@ public final class ClusterService {
 
     /** Pauses healing or changes its rate. The setting survives a restart of the server. */
     private void heal(RpcRequest rpc, HealRequest request) {
-        CallAnswers.send(
+        CallReplies.send(
                 rpc,
                 log.submitSynced(SetHealingTransaction.of(request, configuredRate))
                         .thenApplyAsync(

@@ -211,7 +211,7 @@ public final class ClusterStatus {
      * claim the name of another host.
      */
     private static String reporter(Session session) {
-        return session.rights().isLimited() && session.peer() instanceof RpcPeer peer
+        return session.privileges().isUnprivileged() && session.peer() instanceof RpcPeer peer
                 ? peer.commonName()
                 : session.activity().location();
     }
@@ -308,7 +308,7 @@ public final class ClusterStatus {
                 .setSyncP99Us(node.recentSyncs().quantileNs(0.99) / 1_000)
                 .setClockAheadMs(node.clock().aheadMs())
                 .setCertificateUntilMs(report.certificateUntilMs())
-                .setSilentMs(nodes.silentMs(row.id(), nowNs))
+                .setSilentMs(nodes.unresponsiveMs(row.id(), nowNs))
                 .setState(state(row, nowNs, leaving))
                 .setMaintenanceMs(Math.max(0, maintainedMs))
                 .build();
@@ -325,7 +325,7 @@ public final class ClusterStatus {
                 .setVolume(volume == null ? "" : volume.name())
                 .setCertificate(peer == null ? "" : peer.commonName())
                 .setAddress(peer == null ? "" : String.valueOf(peer.address()))
-                .setSilentMs(leases.silentNs(session.id(), nowNs) / 1_000_000)
+                .setSilentMs(leases.unresponsiveNs(session.id(), nowNs) / 1_000_000)
                 .build();
     }
 

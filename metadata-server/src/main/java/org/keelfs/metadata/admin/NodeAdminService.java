@@ -18,7 +18,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
 import org.keelfs.metadata.heal.Healer;
-import org.keelfs.metadata.log.CallAnswers;
+import org.keelfs.metadata.log.CallReplies;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeNames;
@@ -191,9 +191,9 @@ public final class NodeAdminService {
             Function<Set<NodeId>, CompletableFuture<NodeReply>> order) {
         CompletableFuture<Set<NodeId>> answering =
                 asks ? probes.answering() : CompletableFuture.completedFuture(Set.of());
-        CallAnswers.send(
+        CallReplies.send(
                 rpc,
-                CallAnswers.orRefusal(
+                CallReplies.orRefusal(
                         type,
                         answering
                                 .thenComposeAsync(this::afterCount, executor)
@@ -317,7 +317,7 @@ public final class NodeAdminService {
                                                 && row.replicas().contains(leaving.id()));
         Set<NodeId> behind =
                 nodes.all().stream()
-                        .filter(node -> node.mayBeBehind(shared))
+                        .filter(node -> node.mayBeStale(shared))
                         .map(node -> node.row().id())
                         .filter(staying::contains)
                         .collect(Collectors.toCollection(TreeSet::new));
@@ -342,7 +342,7 @@ public final class NodeAdminService {
         requireOtherNodes(drained, row -> !row.draining(), "add a node first");
         Set<NodeId> targets =
                 nodes.candidates(clock.nanoTime()).stream()
-                        .filter(Candidate::hasRoom)
+                        .filter(Candidate::hasCapacity)
                         .map(Candidate::node)
                         .filter(answering::contains)
                         .collect(Collectors.toUnmodifiableSet());

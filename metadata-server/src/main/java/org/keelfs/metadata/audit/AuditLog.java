@@ -3,7 +3,7 @@ package org.keelfs.metadata.audit;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.audit.AuditStamp;
+import org.keelfs.audit.AuditContext;
 import org.keelfs.audit.AuditTexts;
 import org.keelfs.audit.CommandTrail;
 import org.keelfs.base.Clock;
@@ -88,8 +88,8 @@ public final class AuditLog implements AuditSink, AutoCloseable {
 
     /** Queues an event of a session. A user's session has only one uid. */
     void add(String holder, Session session, AuditEvent.Builder event, @Nullable Name name) {
-        if (session.rights().isPerson()) {
-            CommandTrail.setUser(event, session.rights(), 0);
+        if (session.privileges().isLoggedInUser()) {
+            CommandTrail.setUser(event, session.privileges(), 0);
         }
         event.setSession(session.id().value()).setTimeMs(nowMs());
         queue.add(holder, new Pending(event.build(), session.volume(), name), !onlyCounts);
@@ -110,7 +110,7 @@ public final class AuditLog implements AuditSink, AutoCloseable {
 
     private void write(String holder, List<Pending> events) {
         // The log reports its own failures, and each of them ends the term.
-        var _ = log.submit(new AuditTransaction.Append(AuditStamp.now(holder, clock), events));
+        var _ = log.submit(new AuditTransaction.Append(AuditContext.now(holder, clock), events));
     }
 
     /** Writes the waiting events when they are due. */

@@ -63,11 +63,11 @@ final class AuditQueue {
         AuditEvent event = pending.event();
         var lane = new Lane(holder, event.getSource(), AuditChains.isCheap(event));
         Waiting waiting = lanes.computeIfAbsent(lane, _ -> new Waiting());
-        int room = lane.cheap() ? EVENTS_MAX / 2 : EVENTS_MAX;
+        int headroom = lane.cheap() ? EVENTS_MAX / 2 : EVENTS_MAX;
         int own = waiting.events.size();
         if (listed
                 && (waiting.byUid[remainder(event)] < SURE_EVENTS
-                        || (own < HOLDER_EVENTS_MAX && eventCount < room))) {
+                        || (own < HOLDER_EVENTS_MAX && eventCount < headroom))) {
             waiting.events.add(pending);
             eventCount++;
             waiting.byUid[remainder(event)]++;

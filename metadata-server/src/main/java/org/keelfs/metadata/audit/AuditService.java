@@ -3,7 +3,7 @@ package org.keelfs.metadata.audit;
 import com.google.protobuf.MessageLite;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
-import org.keelfs.metadata.log.CallAnswers;
+import org.keelfs.metadata.log.CallReplies;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
@@ -39,7 +39,7 @@ public record AuditService(MetadataLog log, AuditLog audit, Executor readers) {
         if (first) {
             audit.flush();
         }
-        CallAnswers.send(
+        CallReplies.send(
                 rpc,
                 log.syncRead()
                         .thenApplyAsync(

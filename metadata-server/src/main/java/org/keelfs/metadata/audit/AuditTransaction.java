@@ -6,8 +6,8 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.audit.AuditChains;
+import org.keelfs.audit.AuditContext;
 import org.keelfs.audit.AuditPaths;
-import org.keelfs.audit.AuditStamp;
 import org.keelfs.metadata.log.Transaction;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
@@ -45,7 +45,7 @@ sealed interface AuditTransaction extends Transaction<Boolean> {
     record Pending(AuditEvent event, int volume, @Nullable Name name) {}
 
     /** Appends the events of one certificate holder. */
-    record Append(AuditStamp stamp, List<Pending> pending) implements AuditTransaction {
+    record Append(AuditContext stamp, List<Pending> pending) implements AuditTransaction {
         /**
          * Maximum bytes of rows that one record reads to resolve its paths. Further events get only
          * their inode numbers.

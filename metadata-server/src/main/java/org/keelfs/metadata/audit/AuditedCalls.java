@@ -11,13 +11,13 @@ import org.keelfs.base.Errno;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
-import org.keelfs.report.PeopleReport;
+import org.keelfs.report.UsersReport;
 import org.keelfs.rpc.ForwardingRequest;
 import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
-import org.keelfs.wire.RightsCodec;
+import org.keelfs.wire.PrivilegesCodec;
 import org.keelfs.wire.proto.AuditProto.AuditEvent;
 import org.keelfs.wire.proto.AuditProto.AuditReadRequest;
 import org.keelfs.wire.proto.AuditProto.AuditVerifyRequest;
@@ -199,12 +199,12 @@ public final class AuditedCalls {
                     detail +=
                             " role="
                                     + CallTexts.word(
-                                            RightsCodec.decode(opened.getRights().getRole())
+                                            PrivilegesCodec.decode(opened.getRights().getRole())
                                                     .name());
                 }
             } else if (asked instanceof ChangePeopleRequest change) {
                 event.setAction(CallTexts.word(change.getAction().name()));
-                detail = PeopleReport.describe(change);
+                detail = UsersReport.describe(change);
             } else if (asked instanceof CloseSessionRequest close) {
                 event.setSession(close.getSession());
                 detail = "";

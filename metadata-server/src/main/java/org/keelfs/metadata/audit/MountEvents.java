@@ -91,7 +91,7 @@ final class MountEvents {
      */
     void onPacked(RpcPeer peer, @Nullable Session asker, CommitPackRequest request) {
         Long readMs =
-                asker == null || asker.rights().isLimited()
+                asker == null || asker.privileges().isUnprivileged()
                         ? null
                         : recordedMs.get(
                                 new FileUse(request.getSession(), request.getInode(), "read"));
@@ -154,7 +154,7 @@ final class MountEvents {
                         .setErrno(access.getErrno() == 0 ? 0 : Errno.of(access.getErrno()).number())
                         .setRepeats(Integer.toUnsignedLong(access.getRepeats()))
                         .setDetail(access.getInode() == 0 ? AuditQueue.NOT_LISTED : "");
-        CommandTrail.setUser(event, session.rights(), access.getUid());
+        CommandTrail.setUser(event, session.privileges(), access.getUid());
         log.add(
                 holder,
                 session,

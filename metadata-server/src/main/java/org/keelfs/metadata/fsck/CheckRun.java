@@ -173,9 +173,9 @@ final class CheckRun implements Runnable {
                             ? "fragments may belong to the lost files: start all nodes, or remove these files"
                             : "--repair accepts it, and deletes the data of all later files";
             String next =
-                    search.silent().isEmpty()
+                    search.unresponsive().isEmpty()
                             ? accepts
-                            : "start or remove " + readNodeNames().of(search.silent());
+                            : "start or remove " + readNodeNames().of(search.unresponsive());
             long absent = unknownNodes();
             String detail =
                     "the database is an older copy"

@@ -44,7 +44,7 @@ final class FragmentQuery {
 
     private final Fsck.Parts parts;
     private final TableCheck.Steps steps;
-    private final Set<NodeId> silent;
+    private final Set<NodeId> unresponsive;
 
     /** What a node reads besides its index. */
     enum Depth {
@@ -63,13 +63,13 @@ final class FragmentQuery {
     }
 
     /**
-     * @param silent the unreachable nodes, which are not queried; nodes that fail to respond are
-     *     added to it
+     * @param unresponsive the unreachable nodes, which are not queried; nodes that fail to respond
+     *     are added to it
      */
-    FragmentQuery(Fsck.Parts parts, TableCheck.Steps steps, Set<NodeId> silent) {
+    FragmentQuery(Fsck.Parts parts, TableCheck.Steps steps, Set<NodeId> unresponsive) {
         this.parts = parts;
         this.steps = steps;
-        this.silent = silent;
+        this.unresponsive = unresponsive;
     }
 
     /** The nodes that are not removed. */
@@ -116,11 +116,14 @@ final class FragmentQuery {
                             reply.getChunksList()
                                     .forEach(each -> facts.put(ids.removeFirst(), each));
                         } else {
-                            silent.add(node);
+                            unresponsive.add(node);
                         }
                     });
             left.entrySet()
-                    .removeIf(each -> each.getValue().isEmpty() || silent.contains(each.getKey()));
+                    .removeIf(
+                            each ->
+                                    each.getValue().isEmpty()
+                                            || unresponsive.contains(each.getKey()));
         }
         return facts;
     }
@@ -155,7 +158,7 @@ final class FragmentQuery {
             Rpc<Q, R> method, Map<NodeId, Q> requests) throws InterruptedException {
         Map<NodeId, R> replies = new TreeMap<>();
         Set<NodeId> open = new TreeSet<>(requests.keySet());
-        open.removeAll(silent);
+        open.removeAll(unresponsive);
         for (int attempt = 0; attempt < ATTEMPTS && !open.isEmpty(); attempt++) {
             CheckWaits.pause(Duration.ofMillis(attempt * PAUSE_MS));
             Map<NodeId, CompletableFuture<Optional<R>>> calls = new TreeMap<>();
@@ -173,7 +176,7 @@ final class FragmentQuery {
             open.removeAll(replies.keySet());
             steps.onRows(0);
         }
-        silent.addAll(open);
+        unresponsive.addAll(open);
         return replies;
     }
 

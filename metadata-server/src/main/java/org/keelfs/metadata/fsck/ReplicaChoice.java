@@ -138,7 +138,7 @@ final class ReplicaChoice {
         // other replicas.
         List<Replica> trusted =
                 holders.stream().filter(r -> isMember.test(r) || isConfirmed(r, holders)).toList();
-        long silent = replicas.stream().filter(r -> !r.answers() && !r.isLost()).count();
+        long unresponsive = replicas.stream().filter(r -> !r.answers() && !r.isLost()).count();
 
         // A majority of the old set has all the data that the backup knows of. Otherwise, every
         // majority of any later set must be represented among the replies, and its last seal must
@@ -146,12 +146,12 @@ final class ReplicaChoice {
         boolean enough =
                 holders.stream().filter(isMember).filter(Replica::votes).count() >= old.majority()
                         || (trusted.size() >= old.majority()
-                                && silent < old.majority()
+                                && unresponsive < old.majority()
                                 && trusted.getFirst().sealed() == holders.getFirst().sealed());
         if (enough) {
             return filled(old, trusted, replicas);
         }
-        if (silent > 0) {
+        if (unresponsive > 0) {
             return null;
         }
         List<NodeId> later =

@@ -28,9 +28,9 @@ import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.schema.ChunkRow;
-import org.keelfs.security.capability.CapabilityRights;
+import org.keelfs.security.capability.CapabilityPermissions;
 import org.keelfs.wire.RegisterCodec;
-import org.keelfs.wire.SectorAnswer;
+import org.keelfs.wire.SectorOutcome;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
 
 /**
@@ -80,7 +80,7 @@ public final class ReplicaQuery {
         ByteString subject = links.subject();
         for (ChunkRow row : rows) {
             ByteString capability =
-                    issuer.describe(row, null, 0, subject, null, CapabilityRights.HEAL);
+                    issuer.describe(row, null, 0, subject, null, CapabilityPermissions.HEAL);
             List<Replica> replicas = new ArrayList<>();
             for (NodeId node : row.replicas().nodes()) {
                 State state = state(node);
@@ -158,7 +158,12 @@ public final class ReplicaQuery {
                     ChunkRow there = row.foundAt(new ReplicaSet(List.of(node)), row.epoch());
                     ByteString capability =
                             issuer.describe(
-                                    there, null, 0, links.subject(), null, CapabilityRights.HEAL);
+                                    there,
+                                    null,
+                                    0,
+                                    links.subject(),
+                                    null,
+                                    CapabilityPermissions.HEAL);
                     batches.computeIfAbsent(node, _ -> new Batch())
                             .add(row.id(), 0, issuer.sign(node, capability));
                 }
@@ -209,8 +214,8 @@ public final class ReplicaQuery {
     }
 
     /** Converts a node's reply, or returns null if it says nothing about the replica. */
-    private static @Nullable Replica replica(NodeId node, SectorAnswer answer) {
-        if (!(answer instanceof SectorAnswer.Replied(RegisterReply reply))) {
+    private static @Nullable Replica replica(NodeId node, SectorOutcome answer) {
+        if (!(answer instanceof SectorOutcome.Replied(RegisterReply reply))) {
             return null;
         }
         return switch (reply) {

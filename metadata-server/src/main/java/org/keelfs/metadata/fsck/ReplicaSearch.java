@@ -58,7 +58,7 @@ final class ReplicaSearch {
     private final TableCheck.Steps steps;
 
     /** Nodes that have failed to respond. They are not queried again. */
-    private final Set<NodeId> silent = new TreeSet<>();
+    private final Set<NodeId> unresponsive = new TreeSet<>();
 
     private long restore;
     private boolean isHeld;
@@ -72,7 +72,7 @@ final class ReplicaSearch {
     }
 
     private PackSearch newPackSearch() {
-        return new PackSearch(parts.log(), new FragmentQuery(parts, steps, silent));
+        return new PackSearch(parts.log(), new FragmentQuery(parts, steps, unresponsive));
     }
 
     /** Searches the missing chunks, and those that were not searched yet. */
@@ -84,9 +84,9 @@ final class ReplicaSearch {
         boolean done = false;
         while (!done) {
             restore = counter(Counter.RESTORE);
-            silent.clear();
+            unresponsive.clear();
             isHeld = inexact().isEmpty();
-            silent.addAll(onExecutor(() -> present(false)));
+            unresponsive.addAll(onExecutor(() -> present(false)));
             packs = newPackSearch();
             done =
                     restore == 0
@@ -98,8 +98,8 @@ final class ReplicaSearch {
     }
 
     /** The unreachable nodes, which may have replicas that the search has not seen. */
-    Set<NodeId> silent() {
-        return silent;
+    Set<NodeId> unresponsive() {
+        return unresponsive;
     }
 
     /**
@@ -153,9 +153,11 @@ final class ReplicaSearch {
     }
 
     private String obstacle() {
-        if (!silent.isEmpty()) {
+        if (!unresponsive.isEmpty()) {
             return "start %s, or give up a lost node with keelfs node remove"
-                    .formatted(new NodeNames(parts.log().readCommitted(Tables::nodes)).of(silent));
+                    .formatted(
+                            new NodeNames(parts.log().readCommitted(Tables::nodes))
+                                    .of(unresponsive));
         }
         if (onExecutor(parts.marks()::unknownNodes) > 0) {
             return "start the nodes that joined after the backup, or run keelfs fsck --repair if they are lost";
@@ -215,7 +217,7 @@ final class ReplicaSearch {
      * unreachable.
      */
     boolean endRestore() throws InterruptedException {
-        if (!silent.isEmpty()) {
+        if (!unresponsive.isEmpty()) {
             return false;
         }
         // The chunks of later backups become orphans. The nodes must know that first.
@@ -224,7 +226,7 @@ final class ReplicaSearch {
         while (!Holds.ids(parts.log().readCommitted(Holds::state), BackupHold.State.RELEASING)
                         .isEmpty()
                 && !onExecutor(() -> present(true)).isEmpty()) {
-            if (silent.addAll(onExecutor(() -> present(false)))) {
+            if (unresponsive.addAll(onExecutor(() -> present(false)))) {
                 return false;
             }
             pause();
@@ -310,7 +312,7 @@ final class ReplicaSearch {
             ChunkRow row = rows.get(i);
             var replicas =
                     Stream.concat(found.get(i).stream(), elsewhere.get(i).stream())
-                            .map(this::unlessSilent)
+                            .map(this::unlessUnresponsive)
                             .toList();
             var told = tombstones.getOrDefault(row.id(), List.of());
             PackName name = packs.choose(row, replicas, told);
@@ -328,7 +330,7 @@ final class ReplicaSearch {
                             && told.isEmpty()
                             && mayBeEmpty(row, found.get(i), facts);
             // An unreachable node may have the fragments that the pack lacks.
-            boolean waits = name != null && !silent.isEmpty();
+            boolean waits = name != null && !unresponsive.isEmpty();
             ReplicaSet at = waits ? null : ReplicaChoice.choose(row, replicas, mayBeEmpty);
             if (at != null && isHeld) {
                 at = ReplicaChoice.unlessEntombed(at, replicas, unwritten(row, facts));
@@ -359,8 +361,10 @@ final class ReplicaSearch {
      * Treats a node without a replica as unreachable if it failed another query, because it may
      * have a tombstone and must reply to that query too.
      */
-    private Replica unlessSilent(Replica replica) {
-        return silent.contains(replica.node()) && replica.answers() && !ReplicaChoice.holds(replica)
+    private Replica unlessUnresponsive(Replica replica) {
+        return unresponsive.contains(replica.node())
+                        && replica.answers()
+                        && !ReplicaChoice.holds(replica)
                 ? Replica.of(replica.node(), Replica.State.SILENT)
                 : replica;
     }
@@ -375,7 +379,7 @@ final class ReplicaSearch {
         return (row.origin() != null && !isHeld)
                 || ReplicaChoice.wasNeverWritten(row, isHeld, members, unwritten(row, facts))
                 || ReplicaChoice.isEmptyOverPack(row, members)
-                || parts.log().readCommitted(tables -> isBehindTheSize(tables, row));
+                || parts.log().readCommitted(tables -> isBeyondTheSize(tables, row));
     }
 
     private static Predicate<NodeId> unwritten(
@@ -389,7 +393,7 @@ final class ReplicaSearch {
      * Whether the chunk lies beyond the end of its file and no snapshot can need it. A snapshot may
      * need a chunk that a truncation has removed from its file.
      */
-    static boolean isBehindTheSize(Tables tables, ChunkRow row) {
+    static boolean isBeyondTheSize(Tables tables, ChunkRow row) {
         InodeRow file = tables.inode(row.inode());
         return file != null
                 && row.frozenEpoch() == 0
@@ -401,7 +405,7 @@ final class ReplicaSearch {
     private List<List<Replica>> ask(List<ChunkRow> rows, Function<ChunkRow, List<NodeId>> whom)
             throws InterruptedException {
         for (int attempt = 1; ; attempt++) {
-            Set<NodeId> skipped = Set.copyOf(silent);
+            Set<NodeId> skipped = Set.copyOf(unresponsive);
             List<List<Replica>> answers =
                     CheckWaits.await(onExecutor(() -> parts.query().search(rows, whom, skipped)));
             List<NodeId> failed =
@@ -411,7 +415,7 @@ final class ReplicaSearch {
                             .map(Replica::node)
                             .toList();
             if (failed.isEmpty() || attempt == ATTEMPTS) {
-                silent.addAll(failed);
+                unresponsive.addAll(failed);
                 return answers;
             }
             pause();

@@ -26,13 +26,13 @@ final class SectorCheck {
     private final NodeNames names;
     private final FragmentQuery query;
     private final ContentCheck contents;
-    private final Set<NodeId> silent = new TreeSet<>();
+    private final Set<NodeId> unresponsive = new TreeSet<>();
 
     SectorCheck(Fsck.Parts parts, TableCheck.Steps steps, NodeNames names, ReplicaRepair repair) {
         this.parts = parts;
         this.steps = steps;
         this.names = names;
-        this.query = new FragmentQuery(parts, steps, silent);
+        this.query = new FragmentQuery(parts, steps, unresponsive);
         this.contents = new ContentCheck(parts, query, repair, names);
     }
 
@@ -71,13 +71,13 @@ final class SectorCheck {
             }
             steps.onRows(rows.size());
         }
-        if (!silent.isEmpty()) {
+        if (!unresponsive.isEmpty()) {
             left.accept(
                     new Finding(
                             Finding.Kind.UNDER_REPLICATED,
                             null,
                             null,
-                            "the replicas of " + names.of(silent) + " could not be read",
+                            "the replicas of " + names.of(unresponsive) + " could not be read",
                             null));
         }
     }

@@ -19,9 +19,9 @@ import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.RoundEffects;
 import org.keelfs.register.RoundTimes;
 import org.keelfs.schema.ChunkRow;
-import org.keelfs.security.capability.CapabilityRights;
+import org.keelfs.security.capability.CapabilityPermissions;
 import org.keelfs.wire.RegisterCodec;
-import org.keelfs.wire.SectorAnswer;
+import org.keelfs.wire.SectorOutcome;
 
 /**
  * Fences chunks that an evicted session could still reach, so that it can no longer write to them
@@ -61,7 +61,7 @@ public final class Fencer {
                 new Driver(
                         new FenceRound(row.id(), row.epoch(), row.replicas(), ONE_ATTEMPT),
                         issuer.describe(
-                                row, origin, 0, nodes.subject(), null, CapabilityRights.SEAL));
+                                row, origin, 0, nodes.subject(), null, CapabilityPermissions.SEAL));
         driver.round.start(0, driver);
         return driver.done.thenApply(
                 outcome -> {
@@ -91,9 +91,9 @@ public final class Fencer {
                             .thenAcceptAsync(answers -> onAnswers(to, request, answers), executor);
         }
 
-        private void onAnswers(NodeId from, RegisterRequest request, List<SectorAnswer> answers) {
+        private void onAnswers(NodeId from, RegisterRequest request, List<SectorOutcome> answers) {
             if (!answers.isEmpty()
-                    && answers.getFirst() instanceof SectorAnswer.Replied(var reply)) {
+                    && answers.getFirst() instanceof SectorOutcome.Replied(var reply)) {
                 round.onReply(from, request, reply, 0, this);
             } else {
                 round.onFailure(from, request, 0, this);

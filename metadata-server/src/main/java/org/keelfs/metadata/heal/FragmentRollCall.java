@@ -28,7 +28,7 @@ import org.keelfs.schema.NodeSetCount;
 import org.keelfs.schema.NodeSetWalk;
 import org.keelfs.schema.PackRow;
 import org.keelfs.wire.RegisterCodec;
-import org.keelfs.wire.SectorAnswer;
+import org.keelfs.wire.SectorOutcome;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
 
 /**
@@ -174,11 +174,11 @@ final class FragmentRollCall {
             NodeId node,
             List<RegisterCodec.Operation> asked,
             List<StampRun> expected,
-            List<SectorAnswer> answers) {
+            List<SectorOutcome> answers) {
         boolean complete = !answers.isEmpty();
         for (int i = 0; i < answers.size(); i++) {
             // A node that has just started knows neither its keys nor its number.
-            if (!(answers.get(i) instanceof SectorAnswer.Replied(var reply))
+            if (!(answers.get(i) instanceof SectorOutcome.Replied(var reply))
                     || reply.equals(new RegisterReply.Refused(RegisterReply.Reason.NOT_A_MEMBER))) {
                 complete = false;
             } else if (!(reply instanceof RegisterReply.StampsAnswer told

@@ -37,7 +37,7 @@ import org.keelfs.replica.ReplicaClient;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.ChunkRow;
-import org.keelfs.security.capability.CapabilityRights;
+import org.keelfs.security.capability.CapabilityPermissions;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.proto.InspectProto.InspectChunksRequest;
@@ -328,7 +328,7 @@ final class MoveDriver {
     private CompletableFuture<Long> punch(ChunkRow fresh, Digest sealed, List<Run> holes) {
         var plan = MoveChunkRequest.newBuilder().addAllHoles(holes);
         ByteString writes =
-                issuer.describe(fresh, null, 0, links.subject(), null, CapabilityRights.WRITE);
+                issuer.describe(fresh, null, 0, links.subject(), null, CapabilityPermissions.WRITE);
         fresh.replicas()
                 .nodes()
                 .forEach(node -> plan.addTo(node.value()).addReplicas(replica(node, writes)));
@@ -445,7 +445,7 @@ final class MoveDriver {
                         var order = copying(bytesPerSecond).setRepairSectors(true).setCatchUp(true);
                         ByteString reads =
                                 issuer.describe(
-                                        row, null, 0, subject, null, CapabilityRights.OF_PEER);
+                                        row, null, 0, subject, null, CapabilityPermissions.OF_PEER);
                         lagging.sources().stream()
                                 .filter(node -> !node.equals(member))
                                 .forEach(node -> order.addReplicas(replica(node, reads)));
@@ -745,7 +745,7 @@ final class MoveDriver {
 
     private ByteString describe(ChunkRow row, ByteString subject) {
         ChunkRow origin = log.read(tables -> Copies.originOf(tables, row));
-        return issuer.describe(row, origin, 0, subject, null, CapabilityRights.HEAL);
+        return issuer.describe(row, origin, 0, subject, null, CapabilityPermissions.HEAL);
     }
 
     private Replica replica(NodeId id, ByteString capability) {

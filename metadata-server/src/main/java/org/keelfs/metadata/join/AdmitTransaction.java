@@ -35,7 +35,7 @@ record AdmitTransaction(
         }
         rows.putInvitation(used);
         issued.forEach(rows::putCertificate);
-        hosts.forEach(tables.people()::putHost);
+        hosts.forEach(tables.users()::putHost);
         return new RecordTransaction(renewed).apply(tables);
     }
 }

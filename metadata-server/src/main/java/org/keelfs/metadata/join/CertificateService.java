@@ -18,7 +18,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.crypto.BackupKey;
 import org.keelfs.metadata.lease.LeaseDriver;
-import org.keelfs.metadata.log.CallAnswers;
+import org.keelfs.metadata.log.CallReplies;
 import org.keelfs.metadata.log.MetadataGroup;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
@@ -31,9 +31,9 @@ import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.CertificateRow;
 import org.keelfs.schema.HostRow;
-import org.keelfs.schema.PersonRow;
 import org.keelfs.schema.RevocationRow;
 import org.keelfs.schema.Tables;
+import org.keelfs.schema.UserRow;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.MessageLimits;
@@ -158,7 +158,7 @@ public final class CertificateService {
                     } catch (IOException e) {
                         rpc.fail(RpcStatus.FAILED, e.toString());
                     } catch (RuntimeException e) {
-                        CallAnswers.fail(rpc, e);
+                        CallReplies.fail(rpc, e);
                     }
                 });
     }
@@ -202,14 +202,14 @@ public final class CertificateService {
             return;
         }
         if (request.hasRights()) {
-            var _ = JoinService.rightsOf(request);
+            var _ = JoinService.privilegesOf(request);
         }
         var command =
                 InviteTransaction.of(request, rpc.peer().identity(), clock.wallNs() / 1_000_000);
         var invited =
                 log.submitSynced(command)
                         .thenApplyAsync(_ -> reply.addAllMembers(open).build(), executor);
-        CallAnswers.send(rpc, CallAnswers.orRefusal(Rpcs.INVITE, invited));
+        CallReplies.send(rpc, CallReplies.orRefusal(Rpcs.INVITE, invited));
     }
 
     private void renew(RpcRequest rpc, RenewCertificateRequest request) {
@@ -293,12 +293,12 @@ public final class CertificateService {
         if (tables.authority().certificate(name) instanceof CertificateRow row) {
             accounts.add(row.account());
         }
-        if (tables.people().host(name) instanceof HostRow host) {
+        if (tables.users().host(name) instanceof HostRow host) {
             accounts.add(host.account());
         }
-        for (PersonRow person : tables.people().personsAfter("", Integer.MAX_VALUE)) {
-            if (PeerIdentity.nameOfPerson(person.name()).equals(name)) {
-                accounts.add(person.account());
+        for (UserRow user : tables.users().usersAfter("", Integer.MAX_VALUE)) {
+            if (PeerIdentity.nameOfUser(user.name()).equals(name)) {
+                accounts.add(user.account());
             }
         }
         var subjects = new HashSet<ByteString>();
@@ -336,6 +336,6 @@ public final class CertificateService {
                                     return RevokeReply.getDefaultInstance();
                                 },
                                 executor);
-        CallAnswers.send(rpc, CallAnswers.orRefusal(Rpcs.REVOKE, revoked));
+        CallReplies.send(rpc, CallReplies.orRefusal(Rpcs.REVOKE, revoked));
     }
 }

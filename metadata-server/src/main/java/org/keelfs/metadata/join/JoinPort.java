@@ -31,7 +31,7 @@ public final class JoinPort implements AutoCloseable {
     private final Supplier<TlsIdentity> identity;
 
     /** The services of a term. */
-    public record JoinHandlers(JoinService hosts, LoginService people) {}
+    public record JoinHandlers(JoinService hosts, LoginService logins) {}
 
     /**
      * Starts to listen.
@@ -83,7 +83,7 @@ public final class JoinPort implements AutoCloseable {
         } else {
             reply.mergeFrom(
                     request.hasLogin()
-                            ? leading.people().login(request, from)
+                            ? leading.logins().login(request, from)
                             : leading.hosts().join(request, from));
         }
         return reply.setGroup(view).build();

@@ -16,16 +16,16 @@ import java.util.stream.Stream;
 import org.keelfs.base.Clock;
 import org.keelfs.base.FsException;
 import org.keelfs.base.ThrottledLog;
-import org.keelfs.metadata.people.Accounts;
-import org.keelfs.metadata.people.ChangePeopleTransaction;
-import org.keelfs.model.SessionRights;
+import org.keelfs.metadata.users.Accounts;
+import org.keelfs.metadata.users.ChangeUsersTransaction;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.schema.HostRow;
 import org.keelfs.schema.InvitationRow;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
-import org.keelfs.wire.RightsCodec;
+import org.keelfs.wire.PrivilegesCodec;
 import org.keelfs.wire.proto.MetadataProto.InviteRequest;
 import org.keelfs.wire.proto.MetadataProto.JoinReply;
 import org.keelfs.wire.proto.MetadataProto.JoinRequest;
@@ -208,9 +208,10 @@ public final class JoinService {
     }
 
     /** The permissions of an invited client. Throws EINVAL unless they are usable. */
-    static SessionRights rightsOf(InviteRequest invitation) {
-        SessionRights rights = RightsCodec.decode(invitation.getRights());
-        return ChangePeopleTransaction.hostRights(rights.role(), rights.uids(), rights.gids());
+    static SessionPrivileges privilegesOf(InviteRequest invitation) {
+        SessionPrivileges privileges = PrivilegesCodec.decode(invitation.getRights());
+        return ChangeUsersTransaction.hostPrivileges(
+                privileges.role(), privileges.uids(), privileges.gids());
     }
 
     /** The certificates of one host. */
@@ -261,7 +262,7 @@ public final class JoinService {
             String account = "";
             if (invitation.hasRights()) {
                 account = Accounts.randomAccount();
-                hosts.add(new HostRow(name, account, rightsOf(invitation)));
+                hosts.add(new HostRow(name, account, privilegesOf(invitation)));
             }
             var holder =
                     new PeerIdentity(

@@ -8,8 +8,8 @@ import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.metadata.audit.AuditSink;
-import org.keelfs.metadata.people.Accounts;
-import org.keelfs.metadata.people.LoginTransaction;
+import org.keelfs.metadata.users.Accounts;
+import org.keelfs.metadata.users.LoginTransaction;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.schema.LoginRow;
 import org.keelfs.security.pki.CertificateAuthority;
@@ -54,7 +54,7 @@ public final class LoginService {
      * @param from address of the caller
      */
     JoinReply login(JoinRequest request, String from) {
-        String who = PeerIdentity.nameOfPerson(request.getLogin().getName());
+        String who = PeerIdentity.nameOfUser(request.getLogin().getName());
         try {
             if (!issued.read(_ -> ready.getAsBoolean())) {
                 return JoinReply.newBuilder().setRetry(true).build();
@@ -99,7 +99,7 @@ public final class LoginService {
      */
     private byte[] checkedHash(JoinRequest request, String from) {
         LoginRequest login = request.getLogin();
-        LoginRow row = issued.read(tables -> tables.people().login(login.getName()));
+        LoginRow row = issued.read(tables -> tables.users().login(login.getName()));
         long waitMs = delays.begin(login.getName(), from, clock.nanoTime() / 1_000_000);
         if (waitMs > 0) {
             throw new FsException(

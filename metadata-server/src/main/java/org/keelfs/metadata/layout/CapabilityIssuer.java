@@ -10,7 +10,7 @@ import org.keelfs.schema.ChunkRow;
 import org.keelfs.schema.Fragment;
 import org.keelfs.schema.PackRow;
 import org.keelfs.security.capability.CapabilityKeys;
-import org.keelfs.security.capability.CapabilityRights;
+import org.keelfs.security.capability.CapabilityPermissions;
 import org.keelfs.security.capability.CapabilitySigner;
 import org.keelfs.wire.proto.MetadataProto.NodeKey;
 import org.keelfs.wire.proto.NodeProto;
@@ -49,8 +49,8 @@ public final class CapabilityIssuer {
      * working while the server is down. A session that may not seal can lose its permission, so its
      * capabilities stay short-lived.
      */
-    public long lifeMs(ChunkRow row, int rights) {
-        return row.isShared() && (rights & CapabilityRights.SEAL) != 0
+    public long lifeMs(ChunkRow row, int permissions) {
+        return row.isShared() && (permissions & CapabilityPermissions.SEAL) != 0
                 ? CapabilityKeys.PERIOD_MS
                 : lifeMs;
     }
@@ -68,7 +68,7 @@ public final class CapabilityIssuer {
             long session,
             ByteString certificate,
             @Nullable Hint hint,
-            int rights) {
+            int permissions) {
         Capability.Builder capability =
                 Capability.newBuilder()
                         .setSession(session)
@@ -77,9 +77,10 @@ public final class CapabilityIssuer {
                         .setMembersSince(row.membersSince())
                         .setCreatedEpoch(row.epoch() == row.createdEpoch() ? row.epoch() : 0)
                         .setEpoch(row.epoch())
-                        .setRights(rights)
+                        .setRights(permissions)
                         .setExpiresMs(
-                                serverTimeMs() + (session == 0 ? lifeMs : lifeMs(row, rights)));
+                                serverTimeMs()
+                                        + (session == 0 ? lifeMs : lifeMs(row, permissions)));
         row.replicas().nodes().forEach(node -> capability.addMembers(node.value()));
         if (row.keyId() != row.id().value()) {
             capability.setFamily(row.keyId());
@@ -131,7 +132,7 @@ public final class CapabilityIssuer {
                 .setCreatedEpoch(fragment.epoch())
                 .setEpoch(fragment.epoch())
                 .setSectors(pack.form().stripes().fragmentSectors())
-                .setRights(CapabilityRights.READ | (fills ? CapabilityRights.FILL : 0))
+                .setRights(CapabilityPermissions.READ | (fills ? CapabilityPermissions.FILL : 0))
                 .setExpiresMs(expiresMs)
                 .build()
                 .toByteString();

@@ -108,7 +108,7 @@ final class FormerWriters {
     /** Records that a session was given a capability to write. */
     void onGranted(Layouts.Asker writer, InodeId inode, ChunkRow row) {
         var key = new Key(row.id(), writer.session());
-        if (writer.rights().isLimited()
+        if (writer.privileges().isUnprivileged()
                 && (grants.containsKey(key) || shares.take(writer.certificate(), 1))) {
             boolean isNew =
                     row.epoch() == row.createdEpoch() && row.index() == 0 && !row.isShared();
@@ -137,7 +137,7 @@ final class FormerWriters {
             Key key = grants.keySet().iterator().next();
             Grant grant = Objects.requireNonNull(grants.remove(key));
             ByteString holder = grant.writer.certificate();
-            boolean isCrowded = !shares.hasRoom(holder, shares.heldBy(holder));
+            boolean isCrowded = !shares.hasCapacity(holder, shares.heldBy(holder));
             boolean isDue =
                     isCrowded
                             || grant.endingSinceNs != null
@@ -187,7 +187,7 @@ final class FormerWriters {
                                                         ? grant.isShared
                                                                 && SessionPermissions.allows(
                                                                         tables,
-                                                                        grant.writer.rights(),
+                                                                        grant.writer.privileges(),
                                                                         file,
                                                                         SessionPermissions.Use
                                                                                 .WRITE)

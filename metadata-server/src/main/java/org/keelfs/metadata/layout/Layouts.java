@@ -15,13 +15,13 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.metadata.access.SessionPermissions;
-import org.keelfs.metadata.layout.rules.ChunkAnswer;
 import org.keelfs.metadata.layout.rules.ChunkChange;
 import org.keelfs.metadata.layout.rules.ChunkRequest;
-import org.keelfs.metadata.layout.rules.ChunkWant;
+import org.keelfs.metadata.layout.rules.ChunkResult;
 import org.keelfs.metadata.layout.rules.Epochs;
 import org.keelfs.metadata.layout.rules.LayoutRules;
 import org.keelfs.metadata.layout.rules.LayoutTable;
+import org.keelfs.metadata.layout.rules.RequestedChunk;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.lease.table.LeaseState;
 import org.keelfs.metadata.lease.table.LeaseTable;
@@ -36,7 +36,7 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SessionId;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.register.Digest;
 import org.keelfs.register.Hint;
 import org.keelfs.register.WholeChunk;
@@ -46,7 +46,7 @@ import org.keelfs.schema.ChunkMapEntry;
 import org.keelfs.schema.ChunkRow;
 import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.PackedChunkRow;
-import org.keelfs.security.capability.CapabilityRights;
+import org.keelfs.security.capability.CapabilityPermissions;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.proto.MetadataProto.Layout;
@@ -122,7 +122,7 @@ public final class Layouts {
      * @param certificate SHA-256 of role and name in its certificate, 32 bytes
      */
     public record Asker(
-            SessionId session, int volume, ByteString certificate, SessionRights rights) {}
+            SessionId session, int volume, ByteString certificate, SessionPrivileges privileges) {}
 
     /** A request in progress. */
     private static final class Work extends ChunkRequest {
@@ -134,15 +134,15 @@ public final class Layouts {
             super(
                     asker.session(),
                     asker.volume(),
-                    asker.rights(),
+                    asker.privileges(),
                     wants.stream().map(Layouts::want).toList());
             this.asker = asker;
             this.wants = wants;
         }
     }
 
-    private static ChunkWant want(LayoutWant want) {
-        return new ChunkWant(
+    private static RequestedChunk want(LayoutWant want) {
+        return new RequestedChunk(
                 new InodeId(want.getInode()),
                 want.getChunkIndex(),
                 want.getWrite(),
@@ -152,17 +152,17 @@ public final class Layouts {
                 use(want));
     }
 
-    private static ChunkWant.Use use(LayoutWant want) {
+    private static RequestedChunk.Use use(LayoutWant want) {
         if (want.getShared()) {
-            return ChunkWant.Use.SHARED;
+            return RequestedChunk.Use.SHARED;
         }
         if (want.getFreeze()) {
-            return ChunkWant.Use.FREEZE;
+            return RequestedChunk.Use.FREEZE;
         }
         if (want.getSpare()) {
-            return ChunkWant.Use.SPARE;
+            return RequestedChunk.Use.SPARE;
         }
-        return want.getChange() ? ChunkWant.Use.CHANGE : ChunkWant.Use.READ;
+        return want.getChange() ? RequestedChunk.Use.CHANGE : RequestedChunk.Use.READ;
     }
 
     private final class NodePlacer implements LayoutTable.Placer {
@@ -180,9 +180,9 @@ public final class Layouts {
         }
 
         @Override
-        public boolean hasRoomToCopy(ReplicaSet replicas, boolean forBytes) {
+        public boolean hasSpaceToCopy(ReplicaSet replicas, boolean forBytes) {
             return replicas.nodes().stream()
-                            .filter(node -> nodes.hasRoomToCopy(node, forBytes))
+                            .filter(node -> nodes.hasSpaceToCopy(node, forBytes))
                             .count()
                     >= replicas.majority();
         }
@@ -202,7 +202,7 @@ public final class Layouts {
     public @Nullable Layout withGrant(Asker asker, InodeId inode) {
         var want = LayoutWant.newBuilder().setInode(inode.value()).build();
         var work = new Work(asker, List.of(want));
-        ChunkAnswer answer =
+        ChunkResult answer =
                 leases.isReclaiming(asker.session())
                         ? null
                         : log.read(tables -> table.withGrant(work, tables, clock.nanoTime()));
@@ -232,7 +232,7 @@ public final class Layouts {
         if (inode.isInSnapshot() && log.read(tables -> tables.inode(inode)) == null) {
             refused = Errno.ESTALE;
         }
-        if (refused == null && !allows(asker.rights(), inode, SessionPermissions.Use.READ)) {
+        if (refused == null && !allows(asker.privileges(), inode, SessionPermissions.Use.READ)) {
             refused = Errno.EACCES;
         }
         if (refused != null) {
@@ -245,12 +245,13 @@ public final class Layouts {
                 .build();
     }
 
-    private boolean allows(SessionRights rights, InodeId inode, SessionPermissions.Use use) {
-        return !rights.isLimited()
+    private boolean allows(
+            SessionPrivileges privileges, InodeId inode, SessionPermissions.Use use) {
+        return !privileges.isUnprivileged()
                 || log.read(
                         tables ->
                                 !(tables.inode(inode) instanceof InodeRow row)
-                                        || SessionPermissions.allows(tables, rights, row, use));
+                                        || SessionPermissions.allows(tables, privileges, row, use));
     }
 
     private void goOn(Work work) {
@@ -348,7 +349,7 @@ public final class Layouts {
 
     /** Replies once the server has sealed the chunks that the session may not seal. */
     private void answer(Work work) {
-        List<CompletableFuture<ChunkAnswer>> answers =
+        List<CompletableFuture<ChunkResult>> answers =
                 work.answers().stream().map(answer -> sealedFor(work, answer)).toList();
         var _ =
                 CompletableFuture.allOf(answers.toArray(CompletableFuture<?>[]::new))
@@ -367,7 +368,7 @@ public final class Layouts {
     }
 
     /** Completes on the executor. */
-    private CompletableFuture<ChunkAnswer> sealedFor(Work work, ChunkAnswer answer) {
+    private CompletableFuture<ChunkResult> sealedFor(Work work, ChunkResult answer) {
         ChunkRow row = answer.chunk();
         if (row == null || row.opened() || work.maySeal(row)) {
             return CompletableFuture.completedFuture(answer);
@@ -375,8 +376,8 @@ public final class Layouts {
         return sealedByServer(work.asker.certificate(), answer, false);
     }
 
-    private CompletableFuture<ChunkAnswer> sealedByServer(
-            ByteString holder, ChunkAnswer answer, boolean beforeCopy) {
+    private CompletableFuture<ChunkResult> sealedByServer(
+            ByteString holder, ChunkResult answer, boolean beforeCopy) {
         ChunkRow row = Objects.requireNonNull(answer.chunk());
         return seals.seal(holder, row, answer.hint(), beforeCopy)
                 .thenComposeAsync(digest -> log.submit(opening(row, digest)), executor)
@@ -392,7 +393,7 @@ public final class Layouts {
                             }
                             ChunkRow opened =
                                     failure == null ? done.result().getFirst().orElse(null) : null;
-                            return new ChunkAnswer(
+                            return new ChunkResult(
                                     opened == null ? Errno.EAGAIN : null, opened, null, null);
                         },
                         executor);
@@ -423,13 +424,13 @@ public final class Layouts {
                         fresh ->
                                 sealedByServer(
                                         ByteString.EMPTY,
-                                        new ChunkAnswer(null, fresh, fresh.hint(), null),
+                                        new ChunkResult(null, fresh, fresh.hint(), null),
                                         true),
                         executor)
                 .whenCompleteAsync((_, _) -> endChange(row), executor);
     }
 
-    private void answer(Work work, List<ChunkAnswer> answers) {
+    private void answer(Work work, List<ChunkResult> answers) {
         List<Layout> layouts = new ArrayList<>(answers.size());
         for (int i = 0; i < answers.size(); i++) {
             layouts.add(layout(work, work.wants.get(i), answers.get(i)));
@@ -444,7 +445,7 @@ public final class Layouts {
                 .build();
     }
 
-    private Layout layout(Work work, LayoutWant want, ChunkAnswer answer) {
+    private Layout layout(Work work, LayoutWant want, ChunkResult answer) {
         if (answer.refusal() != null) {
             return refusal(want, answer.refusal());
         }
@@ -473,7 +474,7 @@ public final class Layouts {
         return base(want).setErrno(errno.number()).build();
     }
 
-    private Layout.Builder describe(Work work, LayoutWant want, ChunkAnswer answer, ChunkRow row) {
+    private Layout.Builder describe(Work work, LayoutWant want, ChunkResult answer, ChunkRow row) {
         Asker asker = work.asker;
         Hint hint = answer.hint();
         boolean writable =
@@ -481,10 +482,10 @@ public final class Layouts {
         if (writable) {
             formerWriters.onGranted(asker, new InodeId(want.getInode()), row);
         }
-        int rights =
-                CapabilityRights.READ
-                        | (work.maySeal(row) ? CapabilityRights.SEAL : 0)
-                        | (writable ? CapabilityRights.WRITE : 0);
+        int privileges =
+                CapabilityPermissions.READ
+                        | (work.maySeal(row) ? CapabilityPermissions.SEAL : 0)
+                        | (writable ? CapabilityPermissions.WRITE : 0);
         ByteString capability =
                 issuer.describe(
                         row,
@@ -492,7 +493,7 @@ public final class Layouts {
                         asker.session().value(),
                         asker.certificate(),
                         hint,
-                        rights);
+                        privileges);
         Layout.Builder layout =
                 base(want)
                         .setChunk(row.id().value())
@@ -502,7 +503,7 @@ public final class Layouts {
                         .setWrappedKey(ByteString.copyFrom(row.wrappedKey()))
                         .setKeyId(row.keyId())
                         .setPack(row.pack())
-                        .setExpiresMs(issuer.serverTimeMs() + issuer.lifeMs(row, rights))
+                        .setExpiresMs(issuer.serverTimeMs() + issuer.lifeMs(row, privileges))
                         .setReadOnly(!work.maySeal(row))
                         .setWritable(writable)
                         .setCopy(row.origin() != null)
@@ -566,9 +567,9 @@ public final class Layouts {
      * current.
      */
     public CompletableFuture<Boolean> sealed(
-            SessionId session, SessionRights rights, ChunkId chunk, long epoch) {
+            SessionId session, SessionPrivileges privileges, ChunkId chunk, long epoch) {
         boolean maySeal =
-                !rights.isLimited()
+                !privileges.isUnprivileged()
                         || log.read(
                                 tables ->
                                         tables.chunk(chunk) instanceof ChunkRow row
@@ -631,7 +632,7 @@ public final class Layouts {
 
     /** A writer returns leases. Records their hand-overs and trim bounds in one log record. */
     public void onWritten(
-            SessionId writer, SessionRights rights, List<ReturnLeaseRequest> returns) {
+            SessionId writer, SessionPrivileges privileges, List<ReturnLeaseRequest> returns) {
         List<WholeChunk> given =
                 returns.stream()
                         .flatMap(one -> one.getHandOversList().stream())
@@ -643,13 +644,13 @@ public final class Layouts {
                 whole ->
                         changes.add(
                                 new ChunkChange.HandOver(
-                                        whole, writer.value(), !rights.isLimited())));
+                                        whole, writer.value(), !privileges.isUnprivileged())));
         for (ReturnLeaseRequest written : returns) {
             // Lower the trim bound only with a hand-over, so an idle holder costs no command.
             if (written.getTrimmed()
                     && written.getHandOversCount() > 0
                     && allows(
-                            rights,
+                            privileges,
                             new InodeId(written.getInode()),
                             SessionPermissions.Use.WRITE)) {
                 changes.add(new ChunkChange.Trimmed(new InodeId(written.getInode())));

@@ -17,7 +17,7 @@ import org.keelfs.model.NodeId;
 import org.keelfs.register.Digest;
 import org.keelfs.register.Hint;
 import org.keelfs.schema.ChunkRow;
-import org.keelfs.security.capability.CapabilityRights;
+import org.keelfs.security.capability.CapabilityPermissions;
 import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.proto.MetadataProto.MoveChunkRequest;
 
@@ -101,7 +101,8 @@ final class ServerSeals {
         ChunkRow row = order.row;
         ChunkRow origin = context.log().read(tables -> Copies.originOf(tables, row));
         ByteString capability =
-                issuer.describe(row, origin, 0, links.subject(), order.hint, CapabilityRights.SEAL);
+                issuer.describe(
+                        row, origin, 0, links.subject(), order.hint, CapabilityPermissions.SEAL);
         var request =
                 MoveChunkRequest.newBuilder()
                         .setChunk(row.id().value())

@@ -299,8 +299,8 @@ public final class LeaseDriver implements LeaseEffects {
         onRecord.forEach(row -> termsNs.put(row.id(), row.leaseTermMs() * 1_000_000L));
         table.onRestart(termsNs, clock.nanoTime());
         for (SessionRow row : onRecord) {
-            if (row.rights().isLimited()) {
-                table.limit(row.id());
+            if (row.privileges().isUnprivileged()) {
+                table.markUnprivileged(row.id());
             }
             if (row.suspension().allowed()) {
                 table.allowSuspension(row.id(), row.suspension().epoch());
@@ -374,7 +374,7 @@ public final class LeaseDriver implements LeaseEffects {
     }
 
     /** Refuses a call that would acquire more leases while too many have not been returned. */
-    public void requireRoom() {
+    public void requireCapacity() {
         if (table.isFull()) {
             throw new RpcException(RpcStatus.BUSY, "mounts have yet to return recalled leases");
         }

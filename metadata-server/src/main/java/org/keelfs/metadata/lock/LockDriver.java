@@ -4,8 +4,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.lease.LeaseMode;
-import org.keelfs.lock.LockAnswer;
 import org.keelfs.lock.LockOp;
+import org.keelfs.lock.LockResult;
 import org.keelfs.metadata.lock.table.LockEffects;
 import org.keelfs.metadata.lock.table.LockTable;
 import org.keelfs.metadata.session.Sessions;
@@ -58,7 +58,7 @@ public final class LockDriver implements LockEffects {
      */
     public void request(RpcRequest rpc, Session session, LockRequest request, long incarnation) {
         LockOp op = decoded(request);
-        LockAnswer answer =
+        LockResult answer =
                 table.onRequest(
                         session.id(),
                         request.getSequence(),
@@ -66,7 +66,7 @@ public final class LockDriver implements LockEffects {
                         op,
                         clock.nanoTime(),
                         this);
-        if (answer.status() == LockAnswer.Status.GRACE) {
+        if (answer.status() == LockResult.Status.GRACE) {
             rpc.fail(RpcStatus.BUSY, "locks are being reclaimed, or too many are held");
         } else {
             rpc.reply(LockCodec.encode(answer, incarnation));

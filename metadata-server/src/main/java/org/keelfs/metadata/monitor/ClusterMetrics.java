@@ -63,7 +63,8 @@ public record ClusterMetrics(Monitor monitor) {
                 () -> monitor.status().getSnapshots().getFailing());
         meters.gauge(Metric.METADATA_LEADER, () -> 1);
         meters.gauges(
-                Metric.MEMBER_UP, () -> members(each -> ClusterHealth.isSilent(each) ? 0 : 1));
+                Metric.MEMBER_UP,
+                () -> members(each -> ClusterHealth.isUnresponsive(each) ? 0 : 1));
         meters.gauges(Metric.MEMBER_LAG, () -> members(MemberStatus::getLagEntries));
         meters.gauges(Metric.MEMBER_LAST_ERROR, () -> members(each -> each.getLastErrorMs() / 1e3));
         meters.gauges(Metric.NODE_LAST_ERROR, () -> nodes(node -> node.getLastErrorMs() / 1e3));

@@ -134,9 +134,8 @@ public final class Dashboard {
                 case "/packs" ->
                         new VolumePages(calls, json).packs(call, PackReport.of(monitor.status()));
                 case "/action" -> action(call);
-                case "/people" -> new PeoplePage(calls).list(call);
-                case "/people-action" ->
-                        new PeoplePage(calls).act(call, done -> onDone(call, done));
+                case "/people" -> new UsersPage(calls).list(call);
+                case "/people-action" -> new UsersPage(calls).act(call, done -> onDone(call, done));
                 default -> file(call);
             }
         }

@@ -122,7 +122,7 @@ public final class MissedWriteTracker {
         if (leases.isReclaiming(session)) {
             compareAll(clock.nanoTime());
         } else if (connected) {
-            onSilent(session);
+            onUnresponsive(session);
         }
         record();
     }
@@ -132,15 +132,15 @@ public final class MissedWriteTracker {
     }
 
     /** Handles sessions that have lost their connection but still hold their leases. */
-    public void onSilent(List<SessionId> sessions) {
+    public void onUnresponsive(List<SessionId> sessions) {
         if (sessions.size() > SESSIONS_MAX) {
             compareAll(clock.nanoTime());
         } else {
-            sessions.forEach(this::onSilent);
+            sessions.forEach(this::onUnresponsive);
         }
     }
 
-    private void onSilent(SessionId session) {
+    private void onUnresponsive(SessionId session) {
         if (unlisted.size() >= FILES_MAX || !taken.hasTokens("", clock.nanoTime())) {
             compareAll(clock.nanoTime());
             return;

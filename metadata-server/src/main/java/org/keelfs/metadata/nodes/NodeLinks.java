@@ -15,7 +15,7 @@ import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.NodeRow;
 import org.keelfs.wire.GarbledFrameException;
 import org.keelfs.wire.RegisterCodec;
-import org.keelfs.wire.SectorAnswer;
+import org.keelfs.wire.SectorOutcome;
 import org.keelfs.wire.proto.MetadataProto.MoveChunkRequest;
 import org.keelfs.wire.proto.NodeProto.SectorBatchReply;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
@@ -61,7 +61,7 @@ public final class NodeLinks {
      * Sends sector operations to a node. The replies are in the order of the operations. The list
      * is empty if no valid reply arrives.
      */
-    public CompletableFuture<List<SectorAnswer>> ask(
+    public CompletableFuture<List<SectorOutcome>> ask(
             NodeId id,
             List<SignedCapability> capabilities,
             List<RegisterCodec.Operation> operations) {
@@ -75,7 +75,7 @@ public final class NodeLinks {
                 .exceptionally(_ -> List.of());
     }
 
-    private static List<SectorAnswer> decode(RpcReply reply, int count) {
+    private static List<SectorOutcome> decode(RpcReply reply, int count) {
         try {
             var batch = reply.decode(SectorBatchReply.parser());
             return RegisterCodec.decodeReplies(batch, reply.payload(), count);

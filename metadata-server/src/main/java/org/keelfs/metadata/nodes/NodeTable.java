@@ -89,7 +89,7 @@ public final class NodeTable {
 
     private static final long CROWDED_NS_MAX = TimeUnit.MINUTES.toNanos(2);
 
-    private final long silenceNs;
+    private final long livenessTimeoutNs;
 
     /**
      * Time of this server's start, or of the end of its last pause. Heartbeats that were missed
@@ -140,7 +140,7 @@ public final class NodeTable {
         }
 
         /** Whether it was away or missed writes, and its replicas are not yet known to be equal. */
-        public boolean mayBeBehind() {
+        public boolean mayBeStale() {
             return next.wasAway || !missed.isEmpty();
         }
 
@@ -148,7 +148,7 @@ public final class NodeTable {
          * Whether the node was away, or may have missed writes to a chunk that matches the
          * predicate.
          */
-        public boolean mayBeBehind(Predicate<ChunkId> counts) {
+        public boolean mayBeStale(Predicate<ChunkId> counts) {
             return next.wasAway || missed.hasAny(counts);
         }
 
@@ -212,7 +212,7 @@ public final class NodeTable {
      * @param heartbeatNs time between their heartbeats
      */
     public NodeTable(List<NodeRow> onRecord, long heartbeatNs, long nowNs) {
-        this.silenceNs = MISSED_MAX * heartbeatNs;
+        this.livenessTimeoutNs = MISSED_MAX * heartbeatNs;
         this.listensSinceNs = nowNs;
         this.tickedNs = nowNs;
         onRecord.forEach(row -> nodes.put(row.id(), new Node(row)));
@@ -220,12 +220,12 @@ public final class NodeTable {
 
     /** Time between two heartbeats of a node. */
     public int heartbeatMs() {
-        return (int) TimeUnit.NANOSECONDS.toMillis(silenceNs / MISSED_MAX);
+        return (int) TimeUnit.NANOSECONDS.toMillis(livenessTimeoutNs / MISSED_MAX);
     }
 
     /** Notices when this server itself was stopped or busy. Called several times a second. */
     public void tick(long nowNs) {
-        if (nowNs - tickedNs >= silenceNs) {
+        if (nowNs - tickedNs >= livenessTimeoutNs) {
             listensSinceNs = nowNs;
         }
         tickedNs = nowNs;
@@ -255,7 +255,8 @@ public final class NodeTable {
                 node.registered
                         ? !isAlive(row.id(), nowNs)
                         : node.next.wasAway
-                                || (nowNs - listensSinceNs >= Math.max(silenceNs, FIND_LEADER_NS)
+                                || (nowNs - listensSinceNs
+                                                >= Math.max(livenessTimeoutNs, FIND_LEADER_NS)
                                         && !isCrowded(nowNs));
         long sinceNs = clock.wallNs() - TimeUnit.MILLISECONDS.toNanos(row.comparison().lastMs());
         long dailyNs = nowNs + Math.clamp(COMPARE_NS - sinceNs, SETTLE_NS, COMPARE_NS);
@@ -273,13 +274,13 @@ public final class NodeTable {
     public NodeRow updateRow(NodeId id, Clock clock) {
         Node node = Objects.requireNonNull(nodes.get(id));
         long nowNs = clock.nanoTime();
-        boolean silent = node.registered && nowNs - node.heardNs >= silenceNs;
+        boolean unresponsive = node.registered && nowNs - node.heardNs >= livenessTimeoutNs;
         long lastMs =
                 node.comparedNs == null
                         ? node.row.comparison().lastMs()
                         : (clock.wallNs() - (nowNs - node.comparedNs)) / 1_000_000;
         node.comparedNs = null;
-        boolean due = node.mayBeBehind() || silent || node.isUnreachable();
+        boolean due = node.mayBeStale() || unresponsive || node.isUnreachable();
         node.row = node.row.withComparison(new NodeRow.Comparison(due, lastMs));
         return node.row;
     }
@@ -380,7 +381,7 @@ public final class NodeTable {
         if (!isHeard(node.row.id(), nowNs)) {
             // Running nodes have had no time to report if this server has just started or was
             // paused.
-            return nowNs - listensSinceNs < silenceNs
+            return nowNs - listensSinceNs < livenessTimeoutNs
                     ? NodeAdmission.LastStart.HEARD
                     : NodeAdmission.LastStart.SILENT;
         }
@@ -396,7 +397,7 @@ public final class NodeTable {
         long before = node.report.trafficBytes();
         if (report.diskStalledMs() > 0) {
             // A node whose disk hangs is effectively dead, so it still counts as unresponsive.
-            node.heardNs = nowNs - Math.max(silenceNs, nowNs - node.heardNs);
+            node.heardNs = nowNs - Math.max(livenessTimeoutNs, nowNs - node.heardNs);
             node.report = report;
             return fails;
         }
@@ -460,7 +461,7 @@ public final class NodeTable {
         return node != null
                 && node.registered
                 && !node.row.gone()
-                && (nowNs - node.heardNs < silenceNs
+                && (nowNs - node.heardNs < livenessTimeoutNs
                         || (isCrowded(nowNs)
                                 && node.heardNs - listensSinceNs >= 0
                                 && node.report.diskStalledMs() == 0));
@@ -614,7 +615,7 @@ public final class NodeTable {
     /** The {@link #candidates} that are alive and have free space. */
     public Set<NodeId> targets(long nowNs) {
         return candidates(nowNs).stream()
-                .filter(node -> node.alive() && node.hasRoom())
+                .filter(node -> node.alive() && node.hasCapacity())
                 .map(Candidate::node)
                 .collect(Collectors.toUnmodifiableSet());
     }
@@ -630,8 +631,8 @@ public final class NodeTable {
      * Nodes whose chunks must move: first the {@link #lost} ones, then those that an administrator
      * is draining.
      */
-    public Set<NodeId> leaving(long silentMs, Clock clock) {
-        Set<NodeId> leaving = lost(silentMs, clock);
+    public Set<NodeId> leaving(long unresponsiveMs, Clock clock) {
+        Set<NodeId> leaving = lost(unresponsiveMs, clock);
         nodes.values().stream()
                 .filter(node -> node.row.draining())
                 .forEach(node -> leaving.add(node.row.id()));
@@ -642,15 +643,16 @@ public final class NodeTable {
      * Removed and revoked nodes, and those that have been unresponsive for this long without
      * announced maintenance.
      */
-    public Set<NodeId> lost(long silentMs, Clock clock) {
+    public Set<NodeId> lost(long unresponsiveMs, Clock clock) {
         long nowNs = clock.nanoTime();
         long nowMs = clock.wallNs() / 1_000_000;
         Set<NodeId> lost = new LinkedHashSet<>();
         for (Node node : nodes.values()) {
             NodeId id = node.row.id();
-            boolean silent = !isAlive(id, nowNs) && silentMs(id, nowNs) >= silentMs;
+            boolean unresponsive =
+                    !isAlive(id, nowNs) && unresponsiveMs(id, nowNs) >= unresponsiveMs;
             boolean maintained = node.row.maintainedUntilMs() > nowMs;
-            if (node.row.gone() || isRevoked(node) || (silent && !maintained)) {
+            if (node.row.gone() || isRevoked(node) || (unresponsive && !maintained)) {
                 lost.add(id);
             }
         }
@@ -697,13 +699,13 @@ public final class NodeTable {
     }
 
     /** Milliseconds since the last heartbeat, as far as this server could hear one. */
-    public long silentMs(NodeId id, long nowNs) {
+    public long unresponsiveMs(NodeId id, long nowNs) {
         Node node = nodes.get(id);
-        long silentNs = nowNs - listensSinceNs;
+        long unresponsiveNs = nowNs - listensSinceNs;
         if (node != null && node.registered) {
-            silentNs = Math.min(silentNs, nowNs - node.heardNs);
+            unresponsiveNs = Math.min(unresponsiveNs, nowNs - node.heardNs);
         }
-        return silentNs / 1_000_000;
+        return unresponsiveNs / 1_000_000;
     }
 
     /**
@@ -740,7 +742,7 @@ public final class NodeTable {
     }
 
     /**
-     * Like {@link Node#mayBeBehind}, but ignores the routine comparisons that follow a change of
+     * Like {@link Node#mayBeStale}, but ignores the routine comparisons that follow a change of
      * epoch. Those are included only when they are overdue and are not waiting for the repair of
      * another node.
      */
@@ -764,7 +766,7 @@ public final class NodeTable {
      * Whether the node has space for a copy of a frozen chunk. A copy for a trim may use its
      * reserve.
      */
-    public boolean hasRoomToCopy(NodeId id, boolean forBytes) {
+    public boolean hasSpaceToCopy(NodeId id, boolean forBytes) {
         return !(forBytes ? isFull(id) : reportOf(id).reserveLow());
     }
 
@@ -838,7 +840,7 @@ public final class NodeTable {
 
     /** Whether the server has only just begun to listen, and some node has not found it yet. */
     public boolean awaitsRegistrations(long nowNs) {
-        return nowNs - listensSinceNs < silenceNs && !haveAllReported();
+        return nowNs - listensSinceNs < livenessTimeoutNs && !haveAllReported();
     }
 
     /**

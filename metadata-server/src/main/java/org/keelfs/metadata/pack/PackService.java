@@ -9,7 +9,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.metadata.access.SessionPermissions.Use;
 import org.keelfs.metadata.layout.Layouts;
-import org.keelfs.metadata.log.CallAnswers;
+import org.keelfs.metadata.log.CallReplies;
 import org.keelfs.metadata.service.SessionGate;
 import org.keelfs.metadata.service.SessionService;
 import org.keelfs.metadata.session.Sessions.Session;
@@ -95,15 +95,15 @@ public record PackService(SessionGate gate, SessionService sessions, Packing pac
                                     : "packing needs the right to write the file");
         }
         return new Layouts.Asker(
-                session.id(), session.volume(), session.subject(), session.rights());
+                session.id(), session.volume(), session.subject(), session.privileges());
     }
 
     /** Sends the result of a call. A refusal is sent as a normal reply with an errno. */
     private static <R extends Message> void answer(
             RpcRequest rpc, Rpc<?, R> type, Supplier<CompletableFuture<R>> call) {
-        CallAnswers.send(
+        CallReplies.send(
                 rpc,
-                CallAnswers.orRefusal(
+                CallReplies.orRefusal(
                         type, CompletableFuture.completedFuture(call).thenCompose(Supplier::get)));
     }
 }

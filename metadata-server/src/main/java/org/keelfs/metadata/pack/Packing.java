@@ -146,7 +146,7 @@ public final class Packing {
                     var draft =
                             new PackDraft(
                                     asker.session(),
-                                    asker.rights(),
+                                    asker.privileges(),
                                     at,
                                     chunk,
                                     request.getEpoch(),
@@ -203,7 +203,7 @@ public final class Packing {
         requireWriter(asker, at, chunk);
         return log.read(
                 tables -> {
-                    rules.require(tables, asker.rights(), at, chunk, epoch);
+                    rules.require(tables, asker.privileges(), at, chunk, epoch);
                     VolumeRow volume = Objects.requireNonNull(tables.volume(asker.volume()));
                     FsException.require(
                             form.fits(volume.chunkBytes() / SectorRun.SECTOR_BYTES),
@@ -242,7 +242,7 @@ public final class Packing {
         }
         MessageDigest scoped = Sha256.begin();
         scoped.update(
-                asker.rights().isLimited()
+                asker.privileges().isUnprivileged()
                         ? asker.certificate().toByteArray()
                         : new byte[Sha256.BYTES]);
         return form.withFingerprint(scoped.digest(form.fingerprint()));

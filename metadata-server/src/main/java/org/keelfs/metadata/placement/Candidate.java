@@ -32,7 +32,7 @@ public record Candidate(
      * Whether the node has enough free space for a replica. For a dead node, its last report is
      * used.
      */
-    public boolean hasRoom() {
+    public boolean hasCapacity() {
         return freeBytes >= FREE_BYTES_MIN;
     }
 

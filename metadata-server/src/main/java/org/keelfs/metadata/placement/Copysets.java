@@ -56,7 +56,7 @@ public final class Copysets {
      * A new set is preferred to a target whose free fraction is less than this multiple of the
      * proposed node's.
      */
-    private static final double ROOM_MIN = 0.2;
+    private static final double HEADROOM_MIN = 0.2;
 
     /**
      * Number of census counts for which a chosen set is kept without a chunk. This gives its first
@@ -262,7 +262,9 @@ public final class Copysets {
             List<NodeId> set, Function<NodeId, @Nullable Candidate> usable) {
         List<Candidate> members = new ArrayList<>(set.size());
         for (NodeId id : set) {
-            if (!(usable.apply(id) instanceof Candidate node && node.alive() && node.hasRoom())) {
+            if (!(usable.apply(id) instanceof Candidate node
+                    && node.alive()
+                    && node.hasCapacity())) {
                 return List.of();
             }
             members.add(node);
@@ -300,9 +302,9 @@ public final class Copysets {
                         .filter(
                                 each ->
                                         each.alive()
-                                                && each.hasRoom()
+                                                && each.hasCapacity()
                                                 && 1 - each.fill()
-                                                        >= ROOM_MIN * (1 - proposal.fill())
+                                                        >= HEADROOM_MIN * (1 - proposal.fill())
                                                 && spread.crowding(each)
                                                         == spread.crowding(proposal))
                         .toList();

@@ -61,7 +61,7 @@ public final class FragmentChooser {
         all.forEach(node -> nodes.put(node.node(), node));
         this.usable =
                 usable.stream()
-                        .filter(node -> node.alive() && node.hasRoom())
+                        .filter(node -> node.alive() && node.hasCapacity())
                         .sorted(Comparator.comparingDouble(Candidate::fill))
                         .toList();
         this.usable.forEach(node -> usableById.put(node.node(), node));

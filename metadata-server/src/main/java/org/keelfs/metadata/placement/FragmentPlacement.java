@@ -50,7 +50,7 @@ public final class FragmentPlacement {
 
     private static FsException refusal(List<Candidate> candidates, ErasureCode code) {
         List<Candidate> living = candidates.stream().filter(Candidate::alive).toList();
-        List<Candidate> usable = living.stream().filter(Candidate::hasRoom).toList();
+        List<Candidate> usable = living.stream().filter(Candidate::hasCapacity).toList();
         long places =
                 living.stream()
                         .collect(Collectors.groupingBy(Spread::hostOf, Collectors.counting()))

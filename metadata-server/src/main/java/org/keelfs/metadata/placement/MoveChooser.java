@@ -128,7 +128,7 @@ public final class MoveChooser {
         all.forEach(node -> nodes.put(node.node(), node));
         this.usable =
                 usable.stream()
-                        .filter(c -> c.alive() && c.hasRoom())
+                        .filter(c -> c.alive() && c.hasCapacity())
                         .sorted(Comparator.comparingDouble(Candidate::fill))
                         .toList();
         this.usable.forEach(node -> usableById.put(node.node(), node));
@@ -285,9 +285,11 @@ public final class MoveChooser {
         Predicate<Candidate> lasts =
                 c -> !leaving.contains(c.node()) && !maintained.contains(c.node());
         // A full member could not take the writes that it has missed.
-        List<Candidate> roomy =
-                members.stream().filter(c -> c.alive() && c.hasRoom() && lasts.test(c)).toList();
-        List<Candidate> staying = roomy.size() >= size ? roomy : members;
+        List<Candidate> withSpace =
+                members.stream()
+                        .filter(c -> c.alive() && c.hasCapacity() && lasts.test(c))
+                        .toList();
+        List<Candidate> staying = withSpace.size() >= size ? withSpace : members;
         List<Candidate> from =
                 (grows ? usable : staying)
                         .stream()

@@ -15,7 +15,7 @@ import org.keelfs.model.NodeId;
  */
 public final class PlaceableSpace {
     /** Bytes that each node can still take. */
-    private final Map<Candidate, Double> room = new LinkedHashMap<>();
+    private final Map<Candidate, Double> headroom = new LinkedHashMap<>();
 
     private PlaceableSpace() {}
 
@@ -28,14 +28,14 @@ public final class PlaceableSpace {
         boolean outage = candidates.stream().filter(Candidate::alive).count() < majority;
         var space = new PlaceableSpace();
         int dead = 0;
-        for (Candidate node : candidates.stream().filter(Candidate::hasRoom).toList()) {
+        for (Candidate node : candidates.stream().filter(Candidate::hasCapacity).toList()) {
             if (!node.alive() && !outage) {
                 dead++;
             } else if (node.totalBytes() > 0) {
-                space.room.put(node, (double) (node.freeBytes() - Candidate.FREE_BYTES_MIN));
+                space.headroom.put(node, (double) (node.freeBytes() - Candidate.FREE_BYTES_MIN));
             }
         }
-        List<Candidate> all = List.copyOf(space.room.keySet());
+        List<Candidate> all = List.copyOf(space.headroom.keySet());
         List<Candidate> first = all.stream().filter(c -> !lastChoices.contains(c.node())).toList();
         double bytes = space.fill(first, Candidate::rack, replicas);
         bytes += space.fill(first, Spread::hostOf, replicas);
@@ -86,11 +86,11 @@ public final class PlaceableSpace {
         nodes.forEach(
                 node ->
                         domains.merge(
-                                domain.apply(node), room.getOrDefault(node, 0.0), Double::sum));
+                                domain.apply(node), headroom.getOrDefault(node, 0.0), Double::sum));
         double bytes = fitting(domains.values(), replicas);
         for (Candidate node : nodes) {
             double whole = domains.getOrDefault(domain.apply(node), 0.0);
-            room.computeIfPresent(
+            headroom.computeIfPresent(
                     node, (_, left) -> whole <= bytes ? 0.0 : left * (1 - bytes / whole));
         }
         return bytes;

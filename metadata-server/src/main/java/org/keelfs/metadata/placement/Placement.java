@@ -50,16 +50,17 @@ public final class Placement {
                                     alive,
                                     candidates.size()));
         }
-        List<Candidate> roomy =
-                new ArrayList<>(candidates.stream().filter(Candidate::hasRoom).toList());
-        long livingWithRoom = roomy.stream().filter(Candidate::alive).count();
-        if (roomy.size() < replicas || livingWithRoom < majority) {
+        List<Candidate> withSpace =
+                new ArrayList<>(candidates.stream().filter(Candidate::hasCapacity).toList());
+        long aliveWithSpace = withSpace.stream().filter(Candidate::alive).count();
+        if (withSpace.size() < replicas || aliveWithSpace < majority) {
             throw new FsException(
                     Errno.ENOSPC,
                     "too few storage nodes have space: %d of %d, %d of them alive; needed: %d"
-                            .formatted(roomy.size(), candidates.size(), livingWithRoom, replicas));
+                            .formatted(
+                                    withSpace.size(), candidates.size(), aliveWithSpace, replicas));
         }
-        return new ReplicaSet(spread(roomy, lastChoices, replicas, seed));
+        return new ReplicaSet(spread(withSpace, lastChoices, replicas, seed));
     }
 
     /**
@@ -73,7 +74,7 @@ public final class Placement {
             List<Candidate> candidates, List<Candidate> staying, long seed) {
         return best(
                 candidates.stream()
-                        .filter(c -> c.alive() && c.hasRoom() && !isAmong(staying, c))
+                        .filter(c -> c.alive() && c.hasCapacity() && !isAmong(staying, c))
                         .toList(),
                 Set.of(),
                 new Spread(staying),
@@ -116,12 +117,12 @@ public final class Placement {
      * host. The last choices come after the other live nodes, and dead nodes after these.
      */
     private static List<NodeId> spread(
-            List<Candidate> roomy, Set<NodeId> lastChoices, int replicas, long seed) {
+            List<Candidate> withSpace, Set<NodeId> lastChoices, int replicas, long seed) {
         List<NodeId> chosen = new ArrayList<>(replicas);
         var spread = new Spread(List.of());
         while (chosen.size() < replicas) {
-            Candidate best = Objects.requireNonNull(best(roomy, lastChoices, spread, seed));
-            roomy.remove(best);
+            Candidate best = Objects.requireNonNull(best(withSpace, lastChoices, spread, seed));
+            withSpace.remove(best);
             spread.add(best);
             chosen.add(best.node());
         }

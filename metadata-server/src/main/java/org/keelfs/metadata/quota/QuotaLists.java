@@ -9,7 +9,7 @@ import java.util.concurrent.Executor;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.audit.AuditPaths;
-import org.keelfs.metadata.log.CallAnswers;
+import org.keelfs.metadata.log.CallReplies;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.model.InodeId;
 import org.keelfs.rpc.RpcException;
@@ -49,7 +49,7 @@ public record QuotaLists(MetadataLog log, Executor readers) {
         routes.add(
                 Rpcs.LIST_QUOTAS,
                 (rpc, request) ->
-                        CallAnswers.send(
+                        CallReplies.send(
                                 rpc,
                                 CompletableFuture.supplyAsync(
                                         () ->
@@ -124,7 +124,7 @@ public record QuotaLists(MetadataLog log, Executor readers) {
                     case DIRECTORY -> path(tables, volume, new InodeId(account.id()));
                     case USER, GROUP ->
                             Objects.requireNonNullElse(
-                                    tables.people().nameOfId((int) account.id()),
+                                    tables.users().nameOfId((int) account.id()),
                                     Long.toString(account.id()));
                 };
         return NamedQuota.newBuilder()

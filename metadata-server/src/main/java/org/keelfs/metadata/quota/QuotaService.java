@@ -6,7 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import org.keelfs.base.Errno;
 import org.keelfs.metadata.access.QuotaBound;
 import org.keelfs.metadata.access.SessionPermissions;
-import org.keelfs.metadata.log.CallAnswers;
+import org.keelfs.metadata.log.CallReplies;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.log.Transaction;
 import org.keelfs.metadata.namespace.QuotaSearch;
@@ -16,7 +16,7 @@ import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.namespace.Modes;
 import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.RpcRequest;
@@ -54,8 +54,8 @@ public record QuotaService(
 
     /** Adds the calls that this service handles. */
     public void addTo(RpcRoutes routes) {
-        routes.add(Rpcs.ROOM, this::room);
-        CallAnswers.route(routes, Rpcs.SET_QUOTA, this::set);
+        routes.add(Rpcs.ROOM, this::headroom);
+        CallReplies.route(routes, Rpcs.SET_QUOTA, this::set);
         routes.add(Rpcs.QUOTA_TURN, this::grantTurn);
     }
 
@@ -68,7 +68,7 @@ public record QuotaService(
         rpc.reply(QuotaTurnReply.newBuilder().setGranted(!request.getEnds()).build());
     }
 
-    private void room(RpcRequest rpc, RoomRequest request) {
+    private void headroom(RpcRequest rpc, RoomRequest request) {
         Session session = sessionService.require(rpc, request.getSession());
         var id = new InodeId(request.getInode());
         boolean reaches =
@@ -78,25 +78,25 @@ public record QuotaService(
                         .<RoomReply>read(
                                 tables ->
                                         reaches && tables.inode(id) instanceof InodeRow row
-                                                ? room(tables, session, row, request)
+                                                ? headroom(tables, session, row, request)
                                                 : RoomReply.newBuilder()
                                                         .setErrno(Errno.ESTALE.number())
                                                         .build()));
     }
 
-    private static RoomReply room(
+    private static RoomReply headroom(
             Tables tables, Session session, InodeRow row, RoomRequest request) {
-        SessionRights rights = session.rights();
+        SessionPrivileges privileges = session.privileges();
         Attributes inode = row.attributes();
         boolean otherUser =
                 request.hasUid()
                         && request.getUid() != inode.uid()
-                        && !rights.hasUid(request.getUid());
+                        && !privileges.hasUid(request.getUid());
         boolean otherGroup =
                 request.hasGid()
                         && request.getGid() != inode.gid()
-                        && !rights.hasGid(request.getGid());
-        if (rights.isLimited() && (otherUser || otherGroup)) {
+                        && !privileges.hasGid(request.getGid());
+        if (privileges.isUnprivileged() && (otherUser || otherGroup)) {
             return RoomReply.newBuilder().setErrno(Errno.EPERM.number()).build();
         }
         int volume = session.volume();
@@ -113,7 +113,8 @@ public record QuotaService(
                         .setHasQuotas(!found.isEmpty() || tables.usage().hasQuotas(volume));
         found.forEach(use -> reply.addQuotas(QuotaCodec.encode(use)));
         if (row.isDirectory()
-                && SessionPermissions.allows(tables, rights, row, SessionPermissions.Use.READ)) {
+                && SessionPermissions.allows(
+                        tables, privileges, row, SessionPermissions.Use.READ)) {
             reply.setBelow(
                     QuotaCodec.encode(
                             tables.usage()

@@ -11,12 +11,12 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.schema.EntryRow;
 import org.keelfs.schema.GroupRow;
-import org.keelfs.schema.PersonRow;
 import org.keelfs.schema.QuotaAccount;
 import org.keelfs.schema.QuotaRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.schema.Usage;
 import org.keelfs.schema.UsageTables;
+import org.keelfs.schema.UserRow;
 import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.proto.QuotaProto.SetQuotaRequest;
 
@@ -113,10 +113,10 @@ public record SetQuotaTransaction(SetQuotaRequest request) implements Transactio
      * the user.
      */
     private static int idOf(Tables tables, String name, boolean isGroup) {
-        if (tables.people().person(name) instanceof PersonRow person) {
-            return person.uid();
+        if (tables.users().user(name) instanceof UserRow user) {
+            return user.uid();
         }
-        if (isGroup && tables.people().group(name) instanceof GroupRow group) {
+        if (isGroup && tables.users().group(name) instanceof GroupRow group) {
             return group.gid();
         }
         try {

@@ -187,12 +187,12 @@ public final class MemberChanges implements AutoCloseable {
         if (rest.isEmpty()) {
             return lastMember(name);
         }
-        List<RaftPeer> silent = rest.stream().filter(peer -> !raft.isAlive(peer)).toList();
-        if (2 * silent.size() >= rest.size()) {
+        List<RaftPeer> unresponsive = rest.stream().filter(peer -> !raft.isAlive(peer)).toList();
+        if (2 * unresponsive.size() >= rest.size()) {
             return refuse(
                     Errno.EBUSY,
                     "without %s no majority of the metadata servers would answer. Start or remove %s first"
-                            .formatted(name, names(silent)));
+                            .formatted(name, names(unresponsive)));
         }
         if (rest.stream().noneMatch(raft::isSelf)) {
             raft.handOver();

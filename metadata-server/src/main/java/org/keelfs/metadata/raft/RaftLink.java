@@ -29,7 +29,7 @@ import org.apache.ratis.server.RaftServerRpc;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.metadata.log.replicated.RoundTrips;
-import org.keelfs.rpc.RpcAuthority;
+import org.keelfs.rpc.RpcAccessPolicy;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcRequest;
@@ -88,7 +88,7 @@ public final class RaftLink implements RaftServerRpc {
     private volatile @Nullable RaftPort port;
     private volatile long snapshotSentNs = System.nanoTime() - CATCH_UP_NS;
     private volatile boolean removed;
-    private volatile boolean silent;
+    private volatile boolean unresponsive;
     private final AtomicLong sentIndex = new AtomicLong();
 
     /**
@@ -102,7 +102,7 @@ public final class RaftLink implements RaftServerRpc {
                         identity,
                         RpcConfig.DEFAULT.withEventLoops(1).withBackoffMaxMs(BACKOFF_MAX_MS));
         try {
-            listener = transport.listen(address, RpcAuthority.RAFT_PORT, this::onRequest);
+            listener = transport.listen(address, RpcAccessPolicy.RAFT_PORT, this::onRequest);
         } catch (IOException | RuntimeException e) {
             transport.close();
             throw e;
@@ -147,12 +147,12 @@ public final class RaftLink implements RaftServerRpc {
      * Sets whether this member has stepped down. It then sends no requests, but still responds to
      * those of the others.
      */
-    void setSilent(boolean silent) {
-        this.silent = silent;
+    void setSilent(boolean unresponsive) {
+        this.unresponsive = unresponsive;
     }
 
-    boolean isSilent() {
-        return silent;
+    boolean isUnresponsive() {
+        return unresponsive;
     }
 
     /** The highest index of an entry that was sent to a follower. */
@@ -234,7 +234,7 @@ public final class RaftLink implements RaftServerRpc {
     private RaftReply call(
             RaftRequest.Kind kind, RaftRpcRequestProto header, MessageLite message, long timeoutMs)
             throws IOException {
-        if (silent) {
+        if (unresponsive) {
             throw new IOException("this server leaves the leadership to others");
         }
         RaftPeer peer = peers.get(RaftPeerId.valueOf(header.getReplyId()));

@@ -319,12 +319,12 @@ public final class RaftMember implements AutoCloseable {
         }
         RaftLink.Heard heard = link.heard(peer.getId());
         long nowNs = System.nanoTime();
-        long silentNs =
+        long unresponsiveNs =
                 Math.min(nowNs - electedNs, heard == null ? Long.MAX_VALUE : nowNs - heard.atNs());
         long lag =
                 division.getRaftLog().getLastCommittedIndex() - (heard == null ? 0 : heard.index());
         RaftReply state = heard == null ? RaftReply.getDefaultInstance() : heard.state();
-        return status.setSilentMs(TimeUnit.NANOSECONDS.toMillis(Math.max(0, silentNs)))
+        return status.setSilentMs(TimeUnit.NANOSECONDS.toMillis(Math.max(0, unresponsiveNs)))
                 .setLagEntries(Math.max(0, lag))
                 .setDiskFull(state.getDiskFull())
                 .setSyncMs(state.getSyncMs())
@@ -378,8 +378,8 @@ public final class RaftMember implements AutoCloseable {
     /**
      * Whether this server has stepped down because it was slow (see {@link SlowLeaderDetector}).
      */
-    public boolean isSilent() {
-        return link.isSilent();
+    public boolean isUnresponsive() {
+        return link.isUnresponsive();
     }
 
     private void watch(RaftPort port) {
@@ -407,16 +407,16 @@ public final class RaftMember implements AutoCloseable {
                                                                                             .nanoTime()))
                                                     .count()
                                     > all.size();
-            boolean silent;
+            boolean unresponsive;
             synchronized (detector) {
                 if (lossy) {
                     detector.giveWay(System.nanoTime());
                 }
                 detector.onTick(2 * waiting > all.size(), port.hearsLeader(), System.nanoTime());
-                silent = detector.isSilent();
+                unresponsive = detector.isUnresponsive();
             }
-            boolean begins = silent && !link.isSilent();
-            link.setSilent(silent);
+            boolean begins = unresponsive && !link.isUnresponsive();
+            link.setSilent(unresponsive);
             int followersMs =
                     followers.stream().mapToInt(heard -> heard.state().getSyncMs()).max().orElse(0);
             RaftSettings.allowForSyncs(division, Math.max(setup.syncMs().getAsInt(), followersMs));
@@ -586,8 +586,8 @@ public final class RaftMember implements AutoCloseable {
      * not wait for an election timeout.
      */
     public void handOver() {
-        RaftPeer roomy = successor(false);
-        RaftPeer next = roomy == null ? successor(true) : roomy;
+        RaftPeer withSpace = successor(false);
+        RaftPeer next = withSpace == null ? successor(true) : withSpace;
         RatisLog own = log;
         if (own != null) {
             own.close();

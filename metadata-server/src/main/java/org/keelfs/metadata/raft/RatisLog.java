@@ -116,7 +116,7 @@ public final class RatisLog implements MetadataLog {
     public <T> CompletableFuture<Submitted<T>> submit(Transaction<T> command) {
         lock.lock();
         try {
-            awaitRoom();
+            awaitCapacity();
             requireOpen();
             long nowNs = System.nanoTime();
             long before = proposer.delayNs(nowNs);
@@ -143,7 +143,7 @@ public final class RatisLog implements MetadataLog {
         }
     }
 
-    private void awaitRoom() {
+    private void awaitCapacity() {
         while (!ended
                 && proposer.pendingBytes() > PENDING_BYTES_MAX
                 && !Thread.currentThread().equals(committer)) {

@@ -12,7 +12,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
 import org.keelfs.metadata.layout.rules.Epochs;
-import org.keelfs.metadata.log.CallAnswers;
+import org.keelfs.metadata.log.CallReplies;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.log.SteppedJob;
@@ -116,7 +116,7 @@ public final class BackupHolds {
     public void addTo(RpcRoutes routes) {
         routes.add(
                 Rpcs.BACKUP_HOLD,
-                (rpc, request) -> CallAnswers.send(rpc, change(rpc.callerName(), request)));
+                (rpc, request) -> CallReplies.send(rpc, change(rpc.callerName(), request)));
     }
 
     private long nowMs() {

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.backup.BackupFile;
 import org.keelfs.base.FileTrees;
 import org.keelfs.crypto.BackupKey;
-import org.keelfs.metadata.log.CallAnswers;
+import org.keelfs.metadata.log.CallReplies;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcPeer;
@@ -87,7 +87,7 @@ public final class BackupService implements AutoCloseable {
     /** Adds the calls that this service handles. */
     public void addTo(RpcRoutes routes) {
         routes.add(Rpcs.BACKUP, this::onRequest);
-        CallAnswers.route(
+        CallReplies.route(
                 routes,
                 Rpcs.SET_BACKUP_KEY,
                 (_, request) -> setKey(request.getKey().toByteArray()));

@@ -12,9 +12,9 @@ import org.keelfs.metadata.log.Transaction;
 import org.keelfs.schema.AuthorityTables;
 import org.keelfs.schema.CertificateRow;
 import org.keelfs.schema.LoginRow;
-import org.keelfs.schema.PeopleTables;
-import org.keelfs.schema.PersonRow;
 import org.keelfs.schema.Tables;
+import org.keelfs.schema.UserRow;
+import org.keelfs.schema.UserTables;
 import org.keelfs.schema.VolumeOwner;
 import org.keelfs.schema.VolumeRow;
 
@@ -39,26 +39,26 @@ public record ReplaceSecretsTransaction(ByteString backupKey, long nowMs)
             authority.putCertificate(row.expiredAt(nowMs));
         }
         return new StoreRestorer.LockedOut(
-                invalidateLogins(tables.people()), privateVolumes(tables));
+                invalidateLogins(tables.users()), privateVolumes(tables));
     }
 
     /** The thief may have collected the proofs of passwords, or cracked their hashes. */
-    private static List<String> invalidateLogins(PeopleTables people) {
+    private static List<String> invalidateLogins(UserTables userTables) {
         var random = new SecureRandom();
         var users = new ArrayList<String>();
-        for (PersonRow person : people.personsAfter("", Integer.MAX_VALUE)) {
-            if (people.login(person.name()) instanceof LoginRow login) {
+        for (UserRow user : userTables.usersAfter("", Integer.MAX_VALUE)) {
+            if (userTables.login(user.name()) instanceof LoginRow login) {
                 byte[] hash = new byte[login.proofHash().length];
                 random.nextBytes(hash);
-                people.putLogin(
-                        person.name(),
+                userTables.putLogin(
+                        user.name(),
                         new LoginRow(
                                 hash,
                                 login.wallet(),
                                 login.tokenUntilMs(),
                                 login.issuedMs(),
                                 login.copies()));
-                users.add(person.name());
+                users.add(user.name());
             }
         }
         return users;

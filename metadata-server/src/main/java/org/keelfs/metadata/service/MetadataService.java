@@ -8,7 +8,7 @@ import java.util.concurrent.Executor;
 import org.keelfs.base.FsException;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.metadata.lease.LeaseDriver;
-import org.keelfs.metadata.log.CallAnswers;
+import org.keelfs.metadata.log.CallReplies;
 import org.keelfs.metadata.nodes.NodeArrival;
 import org.keelfs.metadata.restore.LogMarks;
 import org.keelfs.metadata.session.Sessions;
@@ -118,9 +118,9 @@ public final class MetadataService implements RpcHandler {
         try {
             handling.run();
         } catch (RpcException | FsException refused) {
-            CallAnswers.fail(rpc, refused);
+            CallReplies.fail(rpc, refused);
         } catch (RuntimeException bug) {
-            CallAnswers.fail(rpc, bug);
+            CallReplies.fail(rpc, bug);
             // The tables change atomically, but leases do not. The server terminates only if the
             // leases are now inconsistent; mounts reclaim them after the restart.
             leases.invariants();

@@ -11,7 +11,7 @@ import org.keelfs.metadata.access.SessionPermissions.Use;
 import org.keelfs.metadata.layout.Layouts;
 import org.keelfs.metadata.layout.rules.ChunkChange;
 import org.keelfs.metadata.lock.LockDriver;
-import org.keelfs.metadata.log.CallAnswers;
+import org.keelfs.metadata.log.CallReplies;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.metadata.transaction.ChunkTransaction;
@@ -130,13 +130,13 @@ public record MountService(
         boolean takes = request.hasLock() || request.hasTest() || request.hasReclaim();
         boolean forbidden =
                 takes
-                        && session.rights().isLimited()
+                        && session.privileges().isUnprivileged()
                         && gate.refusalOrEarly(session, inode, Use.READ) != null;
         long incarnation = sessions.incarnationOf(session.id());
         if (forbidden || resumes.hasLostLocks(session, inode, request.getOnlyShared())) {
             locks.refuse(rpc, request, incarnation);
         } else if (!request.hasLock()
-                || resumes.isStampedElse(
+                || resumes.isEpochRecordedElse(
                         rpc,
                         inode,
                         request.getLock().getLock().getExclusive(),
@@ -161,7 +161,7 @@ public record MountService(
 
     private void layout(RpcRequest rpc, Session session, LayoutRequest request) {
         for (LayoutWant want : request.getWantsList()) {
-            if (session.rights().isLimited() && want.getNewEpoch() && !want.getWrite()) {
+            if (session.privileges().isUnprivileged() && want.getNewEpoch() && !want.getWrite()) {
                 gate.budgets().takeEpoch(rpc.callerName(), want.getInode(), want.getChunkIndex());
             }
         }
@@ -169,8 +169,8 @@ public record MountService(
 
         var asker =
                 new Layouts.Asker(
-                        session.id(), session.volume(), session.subject(), session.rights());
-        CallAnswers.send(
+                        session.id(), session.volume(), session.subject(), session.privileges());
+        CallReplies.send(
                 rpc,
                 layouts.layout(asker, request)
                         .thenApply(reply -> audited(session, request, reply))
@@ -204,11 +204,11 @@ public record MountService(
     }
 
     private void sealed(RpcRequest rpc, Session session, SealedRequest request) {
-        CallAnswers.send(
+        CallReplies.send(
                 rpc,
                 layouts.sealed(
                                 session.id(),
-                                session.rights(),
+                                session.privileges(),
                                 new ChunkId(request.getChunk()),
                                 request.getEpoch())
                         .thenApply(

@@ -17,7 +17,7 @@ import org.keelfs.metadata.gc.Garbage;
 import org.keelfs.metadata.heal.Healer;
 import org.keelfs.metadata.layout.CapabilityIssuer;
 import org.keelfs.metadata.layout.rules.Epochs;
-import org.keelfs.metadata.log.CallAnswers;
+import org.keelfs.metadata.log.CallReplies;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeAdmission;
@@ -167,7 +167,7 @@ public final class NodeService {
         // One record has the new start and the comparison that it makes due.
         NodeRow stored = nodes.updateRow(row.id(), clock);
         watch(row.id(), rpc.peer());
-        CallAnswers.send(
+        CallReplies.send(
                 rpc,
                 record(stored)
                         .thenCombineAsync(
@@ -273,7 +273,7 @@ public final class NodeService {
             reply.setRevokedMs(revokedMs);
             log.read(Tables::revocations).forEach(each -> reply.addRevocations(marks.signed(each)));
         }
-        CallAnswers.send(
+        CallReplies.send(
                 rpc,
                 garbage.dropsFor(id)
                         .thenCombine(
@@ -346,7 +346,7 @@ public final class NodeService {
             rpc.reply(ChunkReportReply.getDefaultInstance());
             return;
         }
-        CallAnswers.send(
+        CallReplies.send(
                 rpc,
                 reports.check(id, request.getChunksList())
                         .thenApply(

@@ -16,7 +16,7 @@ import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.lease.Neighbours;
 import org.keelfs.metadata.lease.table.LeaseNeed;
 import org.keelfs.metadata.lease.table.LeaseState;
-import org.keelfs.metadata.log.CallAnswers;
+import org.keelfs.metadata.log.CallReplies;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.FileType;
@@ -82,8 +82,8 @@ public final class ReadService {
         static Shown of(Tables tables, Session session, InodeRow row) {
             return new Shown(
                     row,
-                    SessionPermissions.xattrs(tables, session.rights(), row),
-                    SessionPermissions.allows(tables, session.rights(), row, Use.WRITE));
+                    SessionPermissions.xattrs(tables, session.privileges(), row),
+                    SessionPermissions.allows(tables, session.privileges(), row, Use.WRITE));
         }
     }
 
@@ -110,7 +110,7 @@ public final class ReadService {
         try {
             step.run();
         } catch (RuntimeException e) {
-            CallAnswers.fail(rpc, e);
+            CallReplies.fail(rpc, e);
         }
     }
 
@@ -125,7 +125,7 @@ public final class ReadService {
      * it.
      */
     private void replyUnleased(RpcRequest rpc, MessageLite reply) {
-        CallAnswers.send(rpc, log.syncRead().thenApply(_ -> reply));
+        CallReplies.send(rpc, log.syncRead().thenApply(_ -> reply));
     }
 
     private void reply(RpcRequest rpc, LeaseState lease, MessageLite reply) {
@@ -139,7 +139,7 @@ public final class ReadService {
     // ---- LOOKUP ----
 
     void lookup(RpcRequest rpc, Session session, LookupRequest request) {
-        leases.requireRoom();
+        leases.requireCapacity();
         InodeId parent = new InodeId(request.getParent());
         Errno refused = gate.refusal(session, parent, Use.SEARCH);
         if (refused != null) {
@@ -226,7 +226,7 @@ public final class ReadService {
     private static InodeRow directory(Tables tables, Session session, InodeId id, Use use) {
         InodeRow row = NamespaceReads.directory(tables, session.volume(), id);
         FsException.require(
-                SessionPermissions.allows(tables, session.rights(), row, use),
+                SessionPermissions.allows(tables, session.privileges(), row, use),
                 Errno.EACCES,
                 "the mode has changed");
         return row;
@@ -235,7 +235,7 @@ public final class ReadService {
     private LeaseGrant parentGrant(Session session, LeaseState lease) {
         boolean writable =
                 lease.mode() != LeaseMode.WRITE
-                        || !session.rights().isLimited()
+                        || !session.privileges().isUnprivileged()
                         || !gate.allowed(session, List.of(lease.inode()), Use.WRITE).isEmpty();
         return Wire.encode(lease, 0, writable);
     }
@@ -246,7 +246,7 @@ public final class ReadService {
         var reply = LookupReply.newBuilder();
         var asker =
                 new Layouts.Asker(
-                        session.id(), session.volume(), session.subject(), session.rights());
+                        session.id(), session.volume(), session.subject(), session.privileges());
         if (request.getLayout()
                 && found.row().attributes().isRegular()
                 && layouts.withGrant(asker, lease.inode()) instanceof Layout layout) {
@@ -272,7 +272,7 @@ public final class ReadService {
         if (leases.held(session.id(), id).mode() == LeaseMode.NONE) {
             // Only a new lease needs space in the lease table. A holder adds none, and may need
             // this reply before it can return one.
-            leases.requireRoom();
+            leases.requireCapacity();
         }
         Errno refused = gate.refusal(session, id, Use.STAT);
         if (refused != null) {
@@ -317,7 +317,7 @@ public final class ReadService {
     }
 
     void acquire(RpcRequest rpc, Session session, AcquireLeaseRequest request) {
-        leases.requireRoom();
+        leases.requireCapacity();
         InodeId id = new InodeId(request.getInode());
         LeaseMode mode = Wire.decode(request.getMode());
         Errno refused = gate.refusal(session, id, mode == LeaseMode.WRITE ? Use.WRITE : Use.STAT);
@@ -340,7 +340,7 @@ public final class ReadService {
 
     /** Grants WRITE leases on many files of the session's volume, skipping the busy ones. */
     void acquireMany(RpcRequest rpc, Session session, AcquireLeasesRequest request) {
-        leases.requireRoom();
+        leases.requireCapacity();
         List<InodeId> inodes =
                 List.copyOf(
                         gate.allowed(
@@ -403,7 +403,7 @@ public final class ReadService {
 
     /** Grants the leases that the session held before the restart. */
     void reclaim(RpcRequest rpc, Session session, ReclaimLeasesRequest request) {
-        leases.requireRoom();
+        leases.requireCapacity();
         Predicate<ReclaimedLease> isOwn = gate.reclaimable(session, request);
         var reply = ReclaimLeasesReply.newBuilder();
         for (ReclaimedLease held : request.getLeasesList()) {
@@ -420,8 +420,8 @@ public final class ReadService {
      * the server trusts the session with the role root and evicts the unprivileged one.
      */
     private @Nullable LeaseState reclaim(Session session, InodeId id, LeaseMode mode) {
-        if (!session.rights().isLimited()) {
-            leases.evictAgainst(session.id(), id, mode, gate::isLimited);
+        if (!session.privileges().isUnprivileged()) {
+            leases.evictAgainst(session.id(), id, mode, gate::isUnprivileged);
         }
         return leases.reclaim(session.id(), id, mode);
     }
@@ -429,7 +429,7 @@ public final class ReadService {
     // ---- READ_DIRECTORY ----
 
     void readDirectory(RpcRequest rpc, Session session, ReadDirectoryRequest request) {
-        leases.requireRoom();
+        leases.requireCapacity();
         InodeId id = new InodeId(request.getInode());
         Errno refused = gate.refusal(session, id, Use.READ);
         if (refused != null) {
@@ -480,9 +480,9 @@ public final class ReadService {
     }
 
     private static boolean allows(Tables tables, Session session, InodeId id, Use use) {
-        return !session.rights().isLimited()
+        return !session.privileges().isUnprivileged()
                 || (tables.inode(id) instanceof InodeRow row
-                        && SessionPermissions.allows(tables, session.rights(), row, use));
+                        && SessionPermissions.allows(tables, session.privileges(), row, use));
     }
 
     private static LeaseNeed need(

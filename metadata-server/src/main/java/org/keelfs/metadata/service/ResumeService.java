@@ -12,7 +12,7 @@ import org.keelfs.metadata.lease.table.LeaseNeed;
 import org.keelfs.metadata.lease.table.LeaseState;
 import org.keelfs.metadata.lease.table.LeaseTable;
 import org.keelfs.metadata.lock.LockDriver;
-import org.keelfs.metadata.log.CallAnswers;
+import org.keelfs.metadata.log.CallReplies;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.session.Sessions.Session;
@@ -110,7 +110,7 @@ public final class ResumeService {
         if (table.isGrace()) {
             throw new RpcException(RpcStatus.BUSY, "mounts have yet to reclaim their leases");
         }
-        leases.requireRoom();
+        leases.requireCapacity();
         List<LeaseNeed> needs =
                 writable(session, request).stream()
                         .filter(
@@ -210,7 +210,7 @@ public final class ResumeService {
         }
         // The mount discards dirty data based on this reply, so the epoch stamps behind it must be
         // durable.
-        CallAnswers.send(rpc, log.syncRead().thenApply(_ -> reply.build()));
+        CallReplies.send(rpc, log.syncRead().thenApply(_ -> reply.build()));
     }
 
     /**
@@ -236,7 +236,7 @@ public final class ResumeService {
      * the inode, so that a suspended session can detect the conflict later, and runs {@code again}
      * once that is durable.
      */
-    boolean isStampedElse(RpcRequest rpc, InodeId inode, boolean exclusive, Runnable again) {
+    boolean isEpochRecordedElse(RpcRequest rpc, InodeId inode, boolean exclusive, Runnable again) {
         var stamping = new StampTransaction(inode, exclusive);
         long stamp = log.read(tables -> tables.counter(Counter.SUSPENDED_AT));
         if (inode.isInSnapshot() || durableStamps.getOrDefault(stamping, 0L) >= stamp) {
@@ -253,7 +253,7 @@ public final class ResumeService {
                                 context.executor())
                         .exceptionally(
                                 failure -> {
-                                    CallAnswers.fail(rpc, failure);
+                                    CallReplies.fail(rpc, failure);
                                     return null;
                                 });
         return false;
@@ -276,7 +276,7 @@ public final class ResumeService {
         long nowNs = context.clock().wallNs();
         table.onReclaimsEnded(id);
         locks.resumed(id);
-        CallAnswers.send(
+        CallReplies.send(
                 rpc,
                 log.submitSynced(tables -> Suspensions.resume(tables, id, late, nowNs))
                         .thenApplyAsync(
@@ -308,7 +308,7 @@ public final class ResumeService {
             reply.setErrno(Errno.ENOENT.number())
                     .setMessage("there is no session " + id.value() + " (see keelfs session list)");
         }
-        CallAnswers.send(
+        CallReplies.send(
                 rpc, log.syncRead().thenApplyAsync(_ -> reply.build(), context.executor()));
     }
 }

@@ -58,7 +58,7 @@ public final class SessionEnds implements LeaseDriver.Port {
     private final Executor executor;
     private final Clock clock;
     private final Epochs epochs;
-    private final RecallExcuses excuses;
+    private final RecallExtensions excuses;
     private final Sessions sessions;
     private final LeaseTable table;
     private final LockDriver locks;
@@ -77,7 +77,7 @@ public final class SessionEnds implements LeaseDriver.Port {
     public SessionEnds(
             ServiceContext context,
             Epochs epochs,
-            RecallExcuses excuses,
+            RecallExtensions excuses,
             Sessions sessions,
             LeaseTable table,
             LockDriver locks,
@@ -102,7 +102,7 @@ public final class SessionEnds implements LeaseDriver.Port {
      */
     CompletableFuture<Long> onMissedWrites(Session session, MountReport report) {
         return missedWrites.onReport(
-                session.rights().role() == VolumeRole.READER
+                session.privileges().role() == VolumeRole.READER
                         ? MountReport.getDefaultInstance()
                         : report);
     }
@@ -110,7 +110,9 @@ public final class SessionEnds implements LeaseDriver.Port {
     /** Handles a closed connection. The mounts that used it may be dead. */
     void onClosed(RpcPeer peer) {
         sessions.budgets()
-                .runNow(peer.commonName(), () -> missedWrites.onSilent(sessions.detach(peer)));
+                .runNow(
+                        peer.commonName(),
+                        () -> missedWrites.onUnresponsive(sessions.detach(peer)));
     }
 
     /** Whether any session has ever been evicted whose process may still write. */

@@ -45,11 +45,11 @@ public final class SessionGate {
     private final LeaseDriver leases;
     private final AuditSink audit;
     private final CallBudgets budgets;
-    private final SessionRows rows;
+    private final SessionRowLimits rows;
 
     public SessionGate(MetadataLog log, LeaseDriver leases, AuditSink audit, Sessions sessions) {
         this.budgets = sessions.budgets();
-        this.rows = new SessionRows(sessions);
+        this.rows = new SessionRowLimits(sessions);
         this.log = log;
         this.leases = leases;
         this.audit = audit;
@@ -59,7 +59,7 @@ public final class SessionGate {
         return new Reachability(
                 tables,
                 session.id(),
-                session.rights(),
+                session.privileges(),
                 id -> leases.held(session.id(), id).mode() != LeaseMode.NONE);
     }
 
@@ -83,7 +83,7 @@ public final class SessionGate {
         Errno errno = refusal(session, id, use);
         boolean early =
                 errno == Errno.ESTALE
-                        && session.rights().role() != VolumeRole.READER
+                        && session.privileges().role() != VolumeRole.READER
                         && log.read(tables -> EarlyChunks.areAllowed(tables, session.id(), id));
         return early ? null : errno;
     }
@@ -111,9 +111,9 @@ public final class SessionGate {
         if (!reach.includes(row)) {
             return Errno.EACCES;
         }
-        return SessionPermissions.allows(tables, session.rights(), row, use)
+        return SessionPermissions.allows(tables, session.privileges(), row, use)
                 ? null
-                : SessionPermissions.refusal(session.rights(), use);
+                : SessionPermissions.refusal(session.privileges(), use);
     }
 
     /** Records a denial in the audit log if it was caused by a missing permission. */
@@ -128,7 +128,7 @@ public final class SessionGate {
      * them.
      */
     void screen(Session session, List<IssuedCommand> commands) {
-        if (session.rights().isLimited()) {
+        if (session.privileges().isUnprivileged()) {
             var _ =
                     log.read(
                             tables -> {
@@ -187,13 +187,17 @@ public final class SessionGate {
 
     /** Tells which leases of a request the session gets back after a restart of the server. */
     Predicate<ReclaimedLease> reclaimable(Session session, ReclaimLeasesRequest request) {
-        return session.rights().isLimited() ? allowedLeases(session, request) : ownInodes(session);
+        return session.privileges().isUnprivileged()
+                ? allowedLeases(session, request)
+                : ownInodes(session);
     }
 
     /** Whether the session is unprivileged, so that the server checks its permissions. */
-    boolean isLimited(SessionId id) {
+    boolean isUnprivileged(SessionId id) {
         return log.read(
-                tables -> tables.session(id) instanceof SessionRow row && row.rights().isLimited());
+                tables ->
+                        tables.session(id) instanceof SessionRow row
+                                && row.privileges().isUnprivileged());
     }
 
     /**

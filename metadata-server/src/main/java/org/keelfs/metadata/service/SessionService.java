@@ -18,20 +18,20 @@ import org.keelfs.metadata.layout.Layouts;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.lease.table.LeaseReturn;
 import org.keelfs.metadata.lease.table.LeaseState;
-import org.keelfs.metadata.log.CallAnswers;
+import org.keelfs.metadata.log.CallReplies;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeTable;
-import org.keelfs.metadata.people.Accounts;
-import org.keelfs.metadata.people.Members;
-import org.keelfs.metadata.people.OpenWithRightsTransaction;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.metadata.transaction.EndSessionTransaction;
 import org.keelfs.metadata.transaction.OpenSessionTransaction;
+import org.keelfs.metadata.users.Accounts;
+import org.keelfs.metadata.users.Members;
+import org.keelfs.metadata.users.OpenWithPrivilegesTransaction;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.namespace.Suspensions;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcPeer;
@@ -39,7 +39,7 @@ import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.VolumeRow;
-import org.keelfs.wire.RightsCodec;
+import org.keelfs.wire.PrivilegesCodec;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionReply;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.MountReport;
@@ -136,7 +136,8 @@ public final class SessionService {
                             .build());
             return;
         }
-        if (volume == null || !(rightsOf(rpc, volume) instanceof SessionRights rights)) {
+        if (volume == null
+                || !(privilegesOf(rpc, volume) instanceof SessionPrivileges privileges)) {
             rpc.reply(
                     OpenSessionReply.newBuilder()
                             .setErrno(org.keelfs.base.Errno.ENOENT.number())
@@ -144,7 +145,7 @@ public final class SessionService {
                             .build());
             return;
         }
-        if (rights.isLimited()) {
+        if (privileges.isUnprivileged()) {
             sessions.budgets().requireInodeRanges(rpc.callerName());
             sessions.budgets().onInodeRanges(rpc.callerName(), 2);
         }
@@ -227,7 +228,7 @@ public final class SessionService {
                                                         .setMessage(String.valueOf(e.getMessage()))
                                                         .build());
                                     } else {
-                                        CallAnswers.fail(rpc, failure);
+                                        CallReplies.fail(rpc, failure);
                                     }
                                 },
                                 executor);
@@ -237,14 +238,14 @@ public final class SessionService {
             RpcRequest rpc, OpenSessionRequest request) {
         ByteString subject = rpc.peer().subject();
         if (!sessions.reserve(subject)) {
-            makeRoom(subject);
+            freeCapacity(subject);
             throw new FsException(
                     org.keelfs.base.Errno.EBUSY,
                     rpc.peer().commonName()
                             + " has too many sessions; those of dead mounts end after some minutes");
         }
         var command =
-                new OpenWithRightsTransaction(
+                new OpenWithPrivilegesTransaction(
                         rpc.peer().identity(),
                         subject.toByteArray(),
                         request.getVolume(),
@@ -260,15 +261,15 @@ public final class SessionService {
                         executor);
     }
 
-    private @Nullable SessionRights rightsOf(RpcRequest rpc, VolumeRow volume) {
-        return log.read(tables -> new Accounts(tables).rightsOf(rpc.peer().identity(), volume));
+    private @Nullable SessionPrivileges privilegesOf(RpcRequest rpc, VolumeRow volume) {
+        return log.read(tables -> new Accounts(tables).privilegesOf(rpc.peer().identity(), volume));
     }
 
     /**
      * Evicts the oldest suspended session of this certificate, and throws BUSY so that the caller
      * retries. A client can never end another client's session this way.
      */
-    private void makeRoom(ByteString subject) {
+    private void freeCapacity(ByteString subject) {
         for (Session old : List.copyOf(sessions.all())) {
             if (old.subject().equals(subject) && leases.table().isSuspended(old.id())) {
                 leases.evictNow(old.id(), "its certificate has too many sessions");
@@ -280,13 +281,13 @@ public final class SessionService {
     private void onOpened(RpcRequest rpc, OpenSessionTransaction.NewSession opened) {
         SessionId id = opened.session().id();
         leases.open(id);
-        if (opened.session().rights().isLimited()) {
-            leases.table().limit(id);
+        if (opened.session().privileges().isUnprivileged()) {
+            leases.table().markUnprivileged(id);
         }
         Session session = sessions.add(opened.session());
         sessions.release(session.subject());
-        SessionRights present = rightsOf(rpc, opened.volume());
-        if (present == null || !present.includes(session.rights())) {
+        SessionPrivileges present = privilegesOf(rpc, opened.volume());
+        if (present == null || !present.includes(session.privileges())) {
             // The permissions changed after the session's row was written, and the scan for
             // sessions that lost permissions may already have finished.
             leases.evictNow(id, "it has lost a right");
@@ -318,7 +319,7 @@ public final class SessionService {
                         .setRenewMs(terms.renewMs())
                         .setServerTimeMs(serverTimeMs())
                         .setVolume(Wire.encode(opened.volume()))
-                        .setRights(RightsCodec.encode(opened.session().rights()))
+                        .setRights(PrivilegesCodec.encode(opened.session().privileges()))
                         .setServerIncarnation(incarnation)
                         .setInodePool(Wire.encode(opened.session().pool()))
                         .build());
@@ -328,7 +329,7 @@ public final class SessionService {
      * Returns the key slot of the session's user, if its generation is later than {@code known}.
      */
     private NewestKeys newestKeys(RpcRequest rpc, Session session, int known) {
-        return session.rights().isPerson()
+        return session.privileges().isLoggedInUser()
                 ? log.read(
                         tables ->
                                 new Members(tables)
@@ -449,7 +450,7 @@ public final class SessionService {
                         .setServerIncarnation(incarnationOf(session.id()))
                         .setSuspended(!leases.table().isActive(session.id()))
                         .build();
-        CallAnswers.send(rpc, recorded.thenApply(_ -> reply));
+        CallReplies.send(rpc, recorded.thenApply(_ -> reply));
     }
 
     private boolean hasQuotas(Session session) {
@@ -472,7 +473,7 @@ public final class SessionService {
                 ends.onMissedWrites(
                         session, request.getReport()); // Synced with the session's end below.
         SessionId id = new SessionId(request.getSession());
-        CallAnswers.send(
+        CallReplies.send(
                 rpc,
                 log.submitSynced(new EndSessionTransaction(id, false))
                         .thenApplyAsync(
@@ -503,7 +504,7 @@ public final class SessionService {
     private void recordWritten(Session session, List<ReturnLeaseRequest> returns) {
         layouts.onWritten(
                 session.id(),
-                session.rights(),
+                session.privileges(),
                 returns.stream().filter(one -> isWriter(session, one)).toList());
     }
 
@@ -520,7 +521,7 @@ public final class SessionService {
                         request.getGeneration(),
                         Wire.decode(request.getKeep()),
                         request.getInDoubt());
-        if (session.rights().isLimited() && isWriter(session, request)) {
+        if (session.privileges().isUnprivileged() && isWriter(session, request)) {
             leases.onLimitedWrite(inode, request.getGeneration());
         }
         LeaseState left = leases.giveBack(session.id(), inode, how);

@@ -9,7 +9,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.audit.AuditStamp;
+import org.keelfs.audit.AuditContext;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -22,7 +22,7 @@ import org.keelfs.metadata.layout.rules.Fences;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.lease.table.LeaseNeed;
 import org.keelfs.metadata.lease.table.LeaseState;
-import org.keelfs.metadata.log.CallAnswers;
+import org.keelfs.metadata.log.CallReplies;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.log.Submitted;
@@ -33,7 +33,7 @@ import org.keelfs.metadata.transaction.CommandObserver;
 import org.keelfs.metadata.transaction.SubmitTransaction;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.namespace.Acl;
 import org.keelfs.namespace.CommandQueue;
@@ -190,7 +190,7 @@ public final class SubmitService {
             }
         }
         if (request.getCommandsList().stream().anyMatch(c -> c.getCreate().getOpen())) {
-            leases.requireRoom();
+            leases.requireCapacity();
         }
         Batch batch = new Batch(key, session, request, rpc);
         running.put(key, batch);
@@ -215,7 +215,7 @@ public final class SubmitService {
             whenDurable(
                     () -> {
                         end(batch);
-                        CallAnswers.fail(batch.rpc, e);
+                        CallReplies.fail(batch.rpc, e);
                         release(batch);
                     });
         }
@@ -227,7 +227,7 @@ public final class SubmitService {
      */
     private void withinBudget(Batch batch, Runnable step) {
         String holder = batch.rpc.callerName();
-        if (!batch.session.rights().isLimited()) {
+        if (!batch.session.privileges().isUnprivileged()) {
             guarded(batch, step);
         } else if (gate.budgets().hasTime(holder)) {
             gate.budgets().runNow(holder, () -> guarded(batch, step));
@@ -381,7 +381,8 @@ public final class SubmitService {
             boolean drops = command.hasClone() || (set.hasSize() && !set.getDecided());
             IssuedCommand issued = batch.commands.get(i);
             if (issued.refusal() == null
-                    && ((drops && ends.isAnyEvicted()) || changesRightsOfDevice(tables, issued))) {
+                    && ((drops && ends.isAnyEvicted())
+                            || changesPermissionsOfDevice(tables, issued))) {
                 issued.command().forEachTouched(tables, losing::add);
             }
         }
@@ -401,7 +402,7 @@ public final class SubmitService {
      * Whether the command changes the permissions of a shared device. That requires fencing,
      * because the writers of a shared device hold no lease that the change would recall.
      */
-    private static boolean changesRightsOfDevice(Tables tables, IssuedCommand issued) {
+    private static boolean changesPermissionsOfDevice(Tables tables, IssuedCommand issued) {
         InodeId inode =
                 switch (issued.command()) {
                     case SetAttributesCommand c
@@ -459,12 +460,12 @@ public final class SubmitService {
             release(batch);
             return;
         }
-        boolean isLimited = batch.session.rights().isLimited();
-        if (isLimited) {
+        boolean isUnprivileged = batch.session.privileges().isUnprivileged();
+        if (isUnprivileged) {
             gate.admit(batch.rpc.callerName(), batch.request, batch.commands);
         }
         var stamp =
-                new AuditStamp(batch.rpc.callerName(), clock.wallNs() / 1_000_000, disk.isFull());
+                new AuditContext(batch.rpc.callerName(), clock.wallNs() / 1_000_000, disk.isFull());
         CommandObserver observer = watches.observer(batch.session.volume(), stamp);
         var command =
                 new SubmitTransaction(
@@ -475,7 +476,7 @@ public final class SubmitService {
                         stamp,
                         observer,
                         batch.request.getReplay() ? List.of() : null);
-        var applied = isLimited ? log.submit(command) : command.submitTo(log);
+        var applied = isUnprivileged ? log.submit(command) : command.submitTo(log);
         observer.onEnd(!applied.isCompletedExceptionally());
         if (batch.needs.stream().noneMatch(need -> need.kind() == LeaseNeed.Kind.RECALL_OTHERS)) {
             // Nothing depends on access times, so updating them need not keep readers waiting.
@@ -556,7 +557,7 @@ public final class SubmitService {
         if (gone) {
             batch.rpc.fail(RpcStatus.SESSION_GONE, "the session is over");
         } else {
-            CallAnswers.fail(batch.rpc, failure);
+            CallReplies.fail(batch.rpc, failure);
         }
     }
 
@@ -572,7 +573,7 @@ public final class SubmitService {
                             && command.getCreate().getOpen()
                             && result.getErrno() == 0
                             && result.hasInode()
-                            && mayHaveMade(batch.session.rights(), result);
+                            && mayHaveMade(batch.session.privileges(), result);
             reply.addResults(opens ? withLease(batch, command, result) : result);
             numbered |= command.getCreate().getInode() != 0;
         }
@@ -587,8 +588,9 @@ public final class SubmitService {
      * Whether this session could have created the inode in the result. A repeated sequence number
      * gets the recorded reply, which may belong to a different command.
      */
-    private static boolean mayHaveMade(SessionRights rights, CommandResult result) {
-        return rights.role() != VolumeRole.READER && rights.hasUid(result.getInode().getUid());
+    private static boolean mayHaveMade(SessionPrivileges privileges, CommandResult result) {
+        return privileges.role() != VolumeRole.READER
+                && privileges.hasUid(result.getInode().getUid());
     }
 
     /**

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.base.FairBudget;
 import org.keelfs.model.SessionId;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.RpcRequest;
@@ -71,7 +71,7 @@ public final class Sessions {
         private final int volume;
         private final byte[] mountId;
         private final ByteString subject;
-        private final SessionRights rights;
+        private final SessionPrivileges privileges;
         private final List<RpcPeer> peers = new ArrayList<>(2);
         private final MountActivity activity = new MountActivity();
         private int keyGeneration;
@@ -86,7 +86,7 @@ public final class Sessions {
             id = row.id();
             volume = row.volume();
             mountId = row.mountId();
-            rights = row.rights();
+            privileges = row.privileges();
             subject = ByteString.copyFrom(row.certificate());
         }
 
@@ -104,8 +104,8 @@ public final class Sessions {
             return subject;
         }
 
-        public SessionRights rights() {
-            return rights;
+        public SessionPrivileges privileges() {
+            return privileges;
         }
 
         /**
@@ -167,7 +167,7 @@ public final class Sessions {
     }
 
     private void countRoot(Session session, int change) {
-        if (!session.rights.isLimited()) {
+        if (!session.privileges.isUnprivileged()) {
             rootSessions.merge(
                     session.subject, change, (had, more) -> had + more == 0 ? null : had + more);
         }
@@ -193,7 +193,7 @@ public final class Sessions {
      * sessions of one certificate share one key.
      */
     public Object holderOf(SessionId id) {
-        return find(id) instanceof Session session && session.rights.isLimited()
+        return find(id) instanceof Session session && session.privileges.isUnprivileged()
                 ? session.subject
                 : id;
     }
@@ -263,13 +263,13 @@ public final class Sessions {
     /** Removes a closed connection, and returns the sessions that are left without any. */
     public List<SessionId> detach(RpcPeer peer) {
         watched.remove(peer);
-        List<SessionId> silent = new ArrayList<>();
+        List<SessionId> unresponsive = new ArrayList<>();
         for (Session session : open.values()) {
             if (session.peers.remove(peer) && session.peers.isEmpty()) {
-                silent.add(session.id);
+                unresponsive.add(session.id);
             }
         }
-        return silent;
+        return unresponsive;
     }
 
     public boolean isAttached(Session session, RpcPeer peer) {

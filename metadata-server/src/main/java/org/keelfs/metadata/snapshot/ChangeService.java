@@ -2,7 +2,7 @@ package org.keelfs.metadata.snapshot;
 
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import org.keelfs.metadata.log.CallAnswers;
+import org.keelfs.metadata.log.CallReplies;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
@@ -22,8 +22,8 @@ import org.keelfs.wire.proto.ChangeProto.WatchRequest;
 public record ChangeService(MetadataLog log, Watches watches, Executor readers) {
     /** Registers the requests that this service handles. */
     public void addTo(RpcRoutes routes) {
-        CallAnswers.route(routes, Rpcs.WATCH, this::watch);
-        CallAnswers.route(routes, Rpcs.DIFF, this::diff);
+        CallReplies.route(routes, Rpcs.WATCH, this::watch);
+        CallReplies.route(routes, Rpcs.DIFF, this::diff);
     }
 
     private VolumeRow managed(RpcRequest rpc, String volume) {

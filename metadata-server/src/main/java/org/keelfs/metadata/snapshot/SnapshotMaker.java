@@ -111,7 +111,7 @@ public final class SnapshotMaker {
         this.leases = leases;
         this.layouts = layouts;
         sessions.all().stream()
-                .filter(session -> session.rights().role() != VolumeRole.READER)
+                .filter(session -> session.privileges().role() != VolumeRole.READER)
                 .forEach(session -> layouts.table().onRecovered(session.id()));
     }
 
@@ -136,7 +136,7 @@ public final class SnapshotMaker {
             }
         }
         var _ = log.read(tables -> CreateSnapshotTransaction.check(tables, volume, name));
-        requireNoneSilent(session -> session.volume() == volume);
+        requireAllResponsive(session -> session.volume() == volume);
         List<String> unsynced = new ArrayList<>();
         var made =
                 forEachWriter(volume, session -> sync(session, unsynced))
@@ -177,13 +177,13 @@ public final class SnapshotMaker {
         }
     }
 
-    private void requireNoneSilent(Predicate<Session> matters) {
+    private void requireAllResponsive(Predicate<Session> matters) {
         unansweredNs
                 .entrySet()
                 .removeIf(asked -> !awaitsSuspension(asked.getKey(), asked.getValue()));
-        for (Session silent : unansweredNs.keySet()) {
-            if (matters.test(silent)) {
-                throw suspensionPending(silent);
+        for (Session unresponsive : unansweredNs.keySet()) {
+            if (matters.test(unresponsive)) {
+                throw suspensionPending(unresponsive);
             }
         }
     }
@@ -199,7 +199,7 @@ public final class SnapshotMaker {
     public <T> CompletableFuture<T> createAll(
             boolean waits, Function<Set<Integer>, CompletableFuture<T>> record) {
         requireTurn(false);
-        requireNoneSilent(_ -> waits);
+        requireAllResponsive(_ -> waits);
         isMakingAll = true;
         Map<Integer, List<SessionId>> held = new TreeMap<>();
         return CompletableFuture.allOf(making.values().toArray(CompletableFuture<?>[]::new))
@@ -271,7 +271,7 @@ public final class SnapshotMaker {
                 .filter(
                         session ->
                                 session.volume() == volume
-                                        && session.rights().role() != VolumeRole.READER
+                                        && session.privileges().role() != VolumeRole.READER
                                         && leases.isSuspended(session.id()));
     }
 
@@ -283,16 +283,17 @@ public final class SnapshotMaker {
         long nowNs = context.clock().nanoTime();
         return leases.isResumable(session.id())
                 && layouts.table().mayWrite(session.id())
-                && leases.silentNs(session.id(), nowNs) >= nowNs - askedNs;
+                && leases.unresponsiveNs(session.id(), nowNs) >= nowNs - askedNs;
     }
 
     /**
      * Returns the BUSY error that makes the caller retry. No layouts are held back until it does.
      */
-    private static RpcException suspensionPending(Session silent) {
+    private static RpcException suspensionPending(Session unresponsive) {
         return new RpcException(
                 RpcStatus.BUSY,
-                silent.description() + " is unreachable, and its leases have not run out yet");
+                unresponsive.description()
+                        + " is unreachable, and its leases have not run out yet");
     }
 
     /**

@@ -73,8 +73,8 @@ record SnapshotSchedule(List<KeepRule> rules) {
     /**
      * Throws unless the volume has capacity for this schedule in addition to its manual snapshots.
      */
-    void requireRoom(List<SnapshotRow> snapshots) {
-        long room =
+    void requireCapacity(List<SnapshotRow> snapshots) {
+        long headroom =
                 Math.max(
                         0,
                         SnapshotRow.COUNT_MAX
@@ -84,10 +84,10 @@ record SnapshotSchedule(List<KeepRule> rules) {
                                         .count());
         int kept = rules.stream().mapToInt(KeepRule::count).sum();
         FsException.require(
-                kept <= room,
+                kept <= headroom,
                 Errno.EINVAL,
                 "this schedule keeps %d snapshots, and the volume has space for %d"
-                        .formatted(kept, room));
+                        .formatted(kept, headroom));
     }
 
     /**

@@ -92,7 +92,7 @@ public final class SnapshotScheduler {
             }
             SnapshotSchedule schedule = SnapshotSchedule.parse(keep);
             List<SnapshotRow> snapshots = tables.snapshots().of(volume);
-            schedule.requireRoom(snapshots);
+            schedule.requireCapacity(snapshots);
             tables.snapshots().putSchedule(new ScheduleRow(volume, keep, ""));
             return schedule.expired(snapshots).size();
         }

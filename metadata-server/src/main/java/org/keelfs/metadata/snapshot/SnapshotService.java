@@ -7,10 +7,10 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
-import org.keelfs.metadata.log.CallAnswers;
+import org.keelfs.metadata.log.CallReplies;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
-import org.keelfs.metadata.people.Accounts;
+import org.keelfs.metadata.users.Accounts;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.Rpcs;
@@ -45,8 +45,8 @@ public record SnapshotService(
 
     /** Registers the requests that this service handles. */
     public void addTo(RpcRoutes routes) {
-        CallAnswers.route(routes, Rpcs.SNAPSHOT, this::change);
-        CallAnswers.route(routes, Rpcs.LIST_SNAPSHOTS, this::list);
+        CallReplies.route(routes, Rpcs.SNAPSHOT, this::change);
+        CallReplies.route(routes, Rpcs.LIST_SNAPSHOTS, this::list);
     }
 
     /**

@@ -5,14 +5,14 @@ import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.audit.AuditStamp;
+import org.keelfs.audit.AuditContext;
 import org.keelfs.audit.CommandTrail;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.metadata.transaction.CommandObserver;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.namespace.CloneCommand;
 import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.IssuedCommand;
@@ -44,7 +44,7 @@ final class WatchTrail implements CommandObserver {
     private static final int BATCH_BYTES_MAX = 1 << 20;
 
     private final int volume;
-    private final AuditStamp stamp;
+    private final AuditContext stamp;
     private final Consumer<WatchEvent> ring;
     private final List<WatchEvent> events = new ArrayList<>();
     private final WatchEvent.Builder author = WatchEvent.newBuilder();
@@ -53,7 +53,7 @@ final class WatchTrail implements CommandObserver {
     private long bytes;
     private boolean lost;
 
-    WatchTrail(int volume, AuditStamp stamp, Consumer<WatchEvent> ring) {
+    WatchTrail(int volume, AuditContext stamp, Consumer<WatchEvent> ring) {
         this.volume = volume;
         this.stamp = stamp;
         this.ring = ring;
@@ -61,7 +61,10 @@ final class WatchTrail implements CommandObserver {
 
     @Override
     public void onCommand(
-            Tables tables, SessionRights rights, IssuedCommand issued, CommandResult result) {
+            Tables tables,
+            SessionPrivileges privileges,
+            IssuedCommand issued,
+            CommandResult result) {
         if (lost || result.getErrno() != 0) {
             return;
         }
@@ -70,7 +73,7 @@ final class WatchTrail implements CommandObserver {
             paths = new StoredPaths(tables, Objects.requireNonNull(tables.volume(volume)).root());
         }
         var user = AuditEvent.newBuilder();
-        CommandTrail.setUser(user, rights, issued.caller().uid());
+        CommandTrail.setUser(user, privileges, issued.caller().uid());
         author.setTimeMs(stamp.timeMs()).setClient(stamp.who()).setUid(user.getUid());
         try {
             describe(paths, issued.command(), result);

@@ -8,7 +8,7 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
-import org.keelfs.audit.AuditStamp;
+import org.keelfs.audit.AuditContext;
 import org.keelfs.base.Clock;
 import org.keelfs.metadata.transaction.CommandObserver;
 import org.keelfs.wire.proto.ChangeProto.WatchEvent;
@@ -72,7 +72,7 @@ public final class Watches {
     }
 
     /** Returns an observer that collects the events of one batch of commands. */
-    public CommandObserver observer(int volume, AuditStamp stamp) {
+    public CommandObserver observer(int volume, AuditContext stamp) {
         EventRing ring = rings.get(volume);
         return ring == null
                 ? CommandObserver.NONE

@@ -14,7 +14,7 @@ import org.keelfs.model.Name;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SessionId;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.register.Digest;
 import org.keelfs.register.Hint;
@@ -276,7 +276,7 @@ final class RowMessages {
                 .setResumable(row.suspension().allowed())
                 .setSuspendedAt(row.suspension().epoch())
                 .setSuspendedSinceMs(row.suspension().sinceMs())
-                .setRights(message(row.rights()))
+                .setRights(message(row.privileges()))
                 .setPool(
                         Rows.Session.InodePool.newBuilder()
                                 .setNext(row.pool().next())
@@ -307,23 +307,23 @@ final class RowMessages {
                 in.getAcknowledgedSequence(),
                 new InodePool(pool.getNext(), pool.getEnd(), pool.getSpare(), pool.getSpareEnd()),
                 in.getLeaseTermMs(),
-                rights(in.getRights()),
+                privileges(in.getRights()),
                 new SessionRow.LastSuspension(
                         in.getResumable(), in.getSuspendedAt(), in.getSuspendedSinceMs()));
     }
 
-    static Rows.Rights message(SessionRights rights) {
+    static Rows.Rights message(SessionPrivileges privileges) {
         var out =
                 Rows.Rights.newBuilder()
-                        .setRole(rights.role().ordinal())
-                        .addAllUids(message(rights.uids()))
-                        .addAllGids(message(rights.gids()));
-        Integer personGid = rights.personGid();
+                        .setRole(privileges.role().ordinal())
+                        .addAllUids(message(privileges.uids()))
+                        .addAllGids(message(privileges.gids()));
+        Integer personGid = privileges.personGid();
         return (personGid == null ? out : out.setPersonGid(personGid)).build();
     }
 
-    static SessionRights rights(Rows.Rights in) {
-        return new SessionRights(
+    static SessionPrivileges privileges(Rows.Rights in) {
+        return new SessionPrivileges(
                 VolumeRole.values()[in.getRole()],
                 ids(in.getUidsList()),
                 ids(in.getGidsList()),

@@ -84,15 +84,15 @@ record StoredRemovedVolumes(KeySpace keys) implements RemovedVolumeTables {
         keys.delete(Family.CLUSTER, Keys.of(Keys.VOLUME, volume.id()));
         keys.delete(Family.CLUSTER, Keys.of(Keys.SCHEDULE, volume.id()));
         put(RemovedVolumeRow.of(volume));
-        var people = new StoredPeople(keys);
-        people.members(volume.id())
-                .forEach(member -> people.deleteMember(volume.id(), member.user()));
+        var users = new StoredUsers(keys);
+        users.members(volume.id())
+                .forEach(member -> users.deleteMember(volume.id(), member.user()));
         List<String> holders = new ArrayList<>();
-        people.personsAfter("", Integer.MAX_VALUE).forEach(person -> holders.add(person.name()));
-        people.groupsAfter("", Integer.MAX_VALUE).forEach(group -> holders.add(group.name()));
+        users.usersAfter("", Integer.MAX_VALUE).forEach(user -> holders.add(user.name()));
+        users.groupsAfter("", Integer.MAX_VALUE).forEach(group -> holders.add(group.name()));
         for (byte kind : BY_NAME) {
             for (String holder : holders) {
-                byte[] key = keyOf(kind, holder + StoredPeople.SEPARATOR + volume.name());
+                byte[] key = keyOf(kind, holder + StoredUsers.SEPARATOR + volume.name());
                 if (keys.get(Family.CLUSTER, key) != null) {
                     keys.delete(Family.CLUSTER, key);
                 }

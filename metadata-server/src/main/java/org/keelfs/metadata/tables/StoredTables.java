@@ -28,7 +28,6 @@ import org.keelfs.schema.NodeRow;
 import org.keelfs.schema.NodeSetEntry;
 import org.keelfs.schema.NodeSetTables;
 import org.keelfs.schema.PackTables;
-import org.keelfs.schema.PeopleTables;
 import org.keelfs.schema.RemovalRow;
 import org.keelfs.schema.RemovedVolumeRow;
 import org.keelfs.schema.RemovedVolumeTables;
@@ -38,6 +37,7 @@ import org.keelfs.schema.SnapshotTables;
 import org.keelfs.schema.Tables;
 import org.keelfs.schema.Usage;
 import org.keelfs.schema.UsageTables;
+import org.keelfs.schema.UserTables;
 import org.keelfs.schema.VolumeRow;
 import org.keelfs.schema.XattrRow;
 
@@ -497,8 +497,8 @@ public final class StoredTables implements Tables {
     }
 
     @Override
-    public PeopleTables people() {
-        return new StoredPeople(keys);
+    public UserTables users() {
+        return new StoredUsers(keys);
     }
 
     @Override

@@ -1,6 +1,6 @@
 package org.keelfs.metadata.transaction;
 
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.schema.Tables;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
@@ -17,7 +17,10 @@ public interface CommandObserver {
      * Called when a command has run for the first time. Its log record has not been written yet.
      */
     default void onCommand(
-            Tables tables, SessionRights rights, IssuedCommand issued, CommandResult result) {}
+            Tables tables,
+            SessionPrivileges privileges,
+            IssuedCommand issued,
+            CommandResult result) {}
 
     /**
      * Called when the batch has ended.

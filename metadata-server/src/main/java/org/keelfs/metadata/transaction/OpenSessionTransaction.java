@@ -5,7 +5,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.metadata.access.QuotaBound;
 import org.keelfs.metadata.log.Transaction;
 import org.keelfs.model.SessionId;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.schema.Counter;
 import org.keelfs.schema.InodePool;
 import org.keelfs.schema.SessionRow;
@@ -21,10 +21,14 @@ import org.keelfs.schema.VolumeRow;
  * @param certificate SHA-256 of the role and name in the client's certificate; the array must not
  *     be modified
  * @param leaseTermMs the lease term, fixed for the life of the session
- * @param rights the permissions, fixed for the life of the session
+ * @param privileges the permissions, fixed for the life of the session
  */
 public record OpenSessionTransaction(
-        String volume, byte[] mountId, byte[] certificate, int leaseTermMs, SessionRights rights)
+        String volume,
+        byte[] mountId,
+        byte[] certificate,
+        int leaseTermMs,
+        SessionPrivileges privileges)
         implements Transaction<OpenSessionTransaction.NewSession> {
     /** The session and its volume. */
     public record NewSession(SessionRow session, VolumeRow volume) {}
@@ -44,7 +48,7 @@ public record OpenSessionTransaction(
                                 0,
                                 InodePool.EMPTY.refilled(tables).refilled(tables),
                                 leaseTermMs,
-                                rights,
+                                privileges,
                                 SessionRow.LastSuspension.NONE);
                 tables.putSession(session);
                 QuotaBound.countSessions(tables, row.id());

@@ -6,7 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.audit.AuditStamp;
+import org.keelfs.audit.AuditContext;
 import org.keelfs.audit.CommandTrail;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -50,7 +50,7 @@ public record SubmitTransaction(
         long firstSequence,
         List<IssuedCommand> commands,
         long acknowledgedSequence,
-        AuditStamp stamp,
+        AuditContext stamp,
         CommandObserver observer,
         @Nullable List<IssuedCommand> dropped)
         implements Transaction<List<CommandResult>> {
@@ -76,7 +76,7 @@ public record SubmitTransaction(
             long firstSequence,
             List<IssuedCommand> commands,
             long acknowledgedSequence,
-            AuditStamp stamp) {
+            AuditContext stamp) {
         this(
                 session,
                 firstSequence,
@@ -204,11 +204,11 @@ public record SubmitTransaction(
                 CommandCodec.encode(
                         CommandGate.run(
                                 tables,
-                                row.rights(),
+                                row.privileges(),
                                 QuotaCheck.screen(tables, issued, origin),
                                 origin));
         trail.after(issued, result);
-        observer.onCommand(tables, row.rights(), issued, result);
+        observer.onCommand(tables, row.privileges(), issued, result);
         tables.putReply(session, sequence, result.toByteArray());
         return result;
     }

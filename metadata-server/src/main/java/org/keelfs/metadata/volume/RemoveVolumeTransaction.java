@@ -5,7 +5,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
 import org.keelfs.metadata.log.Transaction;
 import org.keelfs.metadata.namespace.VolumeRemovals;
-import org.keelfs.metadata.people.Accounts;
+import org.keelfs.metadata.users.Accounts;
 import org.keelfs.schema.RemovedVolumeTables;
 import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeRow;

@@ -3,7 +3,7 @@ package org.keelfs.metadata.volume;
 import java.util.concurrent.CompletableFuture;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.metadata.log.CallAnswers;
+import org.keelfs.metadata.log.CallReplies;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.restore.LogMarks;
@@ -26,7 +26,7 @@ import org.keelfs.wire.proto.VolumesProto.VolumeSetRequest;
 public record ReplicaCountService(ServiceContext context, NodeTable nodes, LogMarks marks) {
     /** Registers the request that this service handles. */
     public void addTo(RpcRoutes routes) {
-        CallAnswers.route(routes, Rpcs.VOLUME_SET, (_, request) -> set(request));
+        CallReplies.route(routes, Rpcs.VOLUME_SET, (_, request) -> set(request));
     }
 
     private CompletableFuture<VolumeChangeReply> set(VolumeSetRequest request) {
@@ -62,7 +62,7 @@ public record ReplicaCountService(ServiceContext context, NodeTable nodes, LogMa
             long nowNs = context.clock().nanoTime();
             long usable =
                     nodes.candidates(nowNs).stream()
-                            .filter(node -> node.alive() && node.hasRoom())
+                            .filter(node -> node.alive() && node.hasCapacity())
                             .count();
             FsException.require(
                     usable >= replicas,
@@ -73,12 +73,12 @@ public record ReplicaCountService(ServiceContext context, NodeTable nodes, LogMa
                     Math.min(
                             tables.usage().sum(QuotaAccount.ofVolume(volume.id())).capped().bytes(),
                             nodes.usedBytes() / volume.replicas());
-            long room = nodes.placeableBytes(replicas - volume.replicas(), nowNs);
+            long headroom = nodes.placeableBytes(replicas - volume.replicas(), nowNs);
             FsException.require(
-                    bytes <= room || request.getForce(),
+                    bytes <= headroom || request.getForce(),
                     Errno.ENOSPC,
                     "the volume has %s, and further replicas fit for %s: add disks, or --force if many files are sparse, cloned or packed"
-                            .formatted(Units.bytes(bytes), Units.bytes(room)));
+                            .formatted(Units.bytes(bytes), Units.bytes(headroom)));
         }
         return volume;
     }

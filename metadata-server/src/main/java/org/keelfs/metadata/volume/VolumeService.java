@@ -5,7 +5,7 @@ import java.util.concurrent.Executor;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Plural;
 import org.keelfs.metadata.lease.LeaseDriver;
-import org.keelfs.metadata.log.CallAnswers;
+import org.keelfs.metadata.log.CallReplies;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.log.SteppedJob;
@@ -97,9 +97,9 @@ public final class VolumeService {
                                             .setEndedInvitations(result.result())
                                             .build();
                                 });
-        CallAnswers.send(
+        CallReplies.send(
                 rpc,
-                CallAnswers.orRefusal(Rpcs.VOLUME_REMOVE, applied)
+                CallReplies.orRefusal(Rpcs.VOLUME_REMOVE, applied)
                         .thenComposeAsync(
                                 reply -> log.syncRead().thenApplyAsync(_ -> reply, executor),
                                 executor));

@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.keelfs.audit.AuditChains;
-import org.keelfs.audit.AuditStamp;
+import org.keelfs.audit.AuditContext;
 import org.keelfs.base.Errno;
 import org.keelfs.metadata.tables.StoredTables;
 import org.keelfs.schema.AuditTables;
@@ -37,7 +37,7 @@ class AuditChainsTest {
     }
 
     private void append(String who, AuditEvent.Builder event) {
-        chains.append(new AuditStamp(who, nowMs), 1, List.of(event.build()));
+        chains.append(new AuditContext(who, nowMs), 1, List.of(event.build()));
     }
 
     private void fill(int count) {

@@ -55,9 +55,9 @@ final class PackChoiceTest {
 
     @Test
     void oneTombstoneCountsOnlyIfNothingElseIsLeft() {
-        Replica silent = Replica.of(new NodeId(3), Replica.State.SILENT);
+        Replica unresponsive = Replica.of(new NodeId(3), Replica.State.SILENT);
         assertEquals(NAME, choose(List.of(empty(1), empty(2), holder(3, 10)), false, NAME));
-        assertNull(choose(List.of(empty(1), empty(2), silent), false, NAME));
+        assertNull(choose(List.of(empty(1), empty(2), unresponsive), false, NAME));
         assertNull(choose(List.of(empty(1), empty(2), empty(3)), false, NAME, OTHER));
         List<Replica> whole = List.of(empty(1), holder(2, PACKED_IN), holder(3, PACKED_IN));
         assertNull(choose(whole, false, NAME));

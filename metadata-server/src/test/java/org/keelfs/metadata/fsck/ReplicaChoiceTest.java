@@ -34,7 +34,7 @@ class ReplicaChoiceTest {
         return Replica.of(new NodeId(node), Replica.State.VOTES);
     }
 
-    private static Replica silent(int node) {
+    private static Replica unresponsive(int node) {
         return Replica.of(new NodeId(node), Replica.State.SILENT);
     }
 
@@ -51,7 +51,8 @@ class ReplicaChoiceTest {
                 set(3, 4, 5),
                 choose(has(1, 10, 1), none(2), has(3, 20, 2), has(4, 20, 2), has(5, 20, 2)));
         assertEquals(
-                set(1, 4, 5), choose(silent(1), none(2), none(3), has(4, 20, 1), has(5, 20, 1)));
+                set(1, 4, 5),
+                choose(unresponsive(1), none(2), none(3), has(4, 20, 1), has(5, 20, 1)));
     }
 
     @Test
@@ -70,9 +71,18 @@ class ReplicaChoiceTest {
 
     @Test
     void silenceDecidesNothing() {
-        assertNull(choose(none(1), none(2), has(3, 10, 1), silent(4)));
-        assertNull(choose(none(1), none(2), has(3, 10, 1), has(4, 12, 1), silent(5), silent(6)));
-        assertEquals(set(1, 2, 3), choose(has(1, 10, 1), has(2, 10, 1), silent(3), silent(4)));
+        assertNull(choose(none(1), none(2), has(3, 10, 1), unresponsive(4)));
+        assertNull(
+                choose(
+                        none(1),
+                        none(2),
+                        has(3, 10, 1),
+                        has(4, 12, 1),
+                        unresponsive(5),
+                        unresponsive(6)));
+        assertEquals(
+                set(1, 2, 3),
+                choose(has(1, 10, 1), has(2, 10, 1), unresponsive(3), unresponsive(4)));
     }
 
     @Test
@@ -99,7 +109,7 @@ class ReplicaChoiceTest {
 
     @Test
     void anUnknownChunkIsEmptyOnlyUnderAHoldAndWithoutTombstones() {
-        List<Replica> members = List.of(none(1), none(2), silent(3));
+        List<Replica> members = List.of(none(1), none(2), unresponsive(3));
         assertTrue(ReplicaChoice.wasNeverWritten(ROW, true, members, _ -> true));
         assertFalse(ReplicaChoice.wasNeverWritten(ROW, false, members, _ -> true));
         assertFalse(ReplicaChoice.wasNeverWritten(ROW, true, members, node -> node.value() != 2));

@@ -116,7 +116,7 @@ final class SnapshotCheckTest {
 
     @Test
     void theTruncatedFileDoesNotMakeTheChunkAnEmptyOne() {
-        assertFalse(ReplicaSearch.isBehindTheSize(tables, chunk));
+        assertFalse(ReplicaSearch.isBeyondTheSize(tables, chunk));
         assertEquals(5, Objects.requireNonNull(Chunks.fileOf(tables, chunk)).attributes().size());
     }
 

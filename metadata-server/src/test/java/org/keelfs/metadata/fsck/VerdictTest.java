@@ -224,8 +224,8 @@ final class VerdictTest {
         assertEquals(nodes(2, 3, 4), plan(removed, 2, 3, 4).to().nodes());
         assertEquals(nodes(1, 2, 3), plan(removed, 2, 3, 4).voters());
         assertThrows(FsException.class, () -> plan(removed, 2, 3));
-        Verdict silent = bad(Kind.UNDER_REPLICATED, is(State.SILENT), has(9, 4), has(9, 4));
-        assertFalse(FROM_ONE.isPossible(silent));
+        Verdict unresponsive = bad(Kind.UNDER_REPLICATED, is(State.SILENT), has(9, 4), has(9, 4));
+        assertFalse(FROM_ONE.isPossible(unresponsive));
     }
 
     @Test

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.keelfs.audit.AuditStamp;
+import org.keelfs.audit.AuditContext;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.lease.LeaseMode;
@@ -49,7 +49,7 @@ import org.keelfs.model.Name;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SessionId;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.SetAttributesCommand;
@@ -190,7 +190,7 @@ class LayoutsTest {
                                         1,
                                         List.of(new IssuedCommand(Caller.ROOT, 5, create)),
                                         0,
-                                        new AuditStamp("test", 0)))
+                                        new AuditContext("test", 0)))
                         .join();
         var entry = log.read(tables -> tables.entry(InodeId.ROOT, Name.of("file")));
         return entry.inode();
@@ -278,7 +278,7 @@ class LayoutsTest {
                                         session,
                                         1,
                                         ByteString.copyFrom(new byte[32]),
-                                        SessionRights.ROOT),
+                                        SessionPrivileges.ROOT),
                                 request.build())
                         .thenAccept(replies::add);
         return replies;
@@ -346,7 +346,7 @@ class LayoutsTest {
                         new IssuedCommand(Caller.ROOT, 6, grow),
                         new IssuedCommand(Caller.ROOT, 7, empty));
         for (var result :
-                local.submit(new SubmitTransaction(A, 2, commands, 0, new AuditStamp("test", 0)))
+                local.submit(new SubmitTransaction(A, 2, commands, 0, new AuditContext("test", 0)))
                         .join()
                         .result()) {
             assertEquals(0, result.getErrno());

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.keelfs.audit.AuditStamp;
+import org.keelfs.audit.AuditContext;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.metadata.namespace.RootDirectory;
@@ -101,7 +101,7 @@ public abstract class MetadataLogContract {
     private static SubmitTransaction submit(
             long first, long acknowledged, IssuedCommand... commands) {
         return new SubmitTransaction(
-                SESSION, first, List.of(commands), acknowledged, new AuditStamp("test", 0));
+                SESSION, first, List.of(commands), acknowledged, new AuditContext("test", 0));
     }
 
     private boolean exists(MetadataLog in, String name) {
@@ -158,7 +158,7 @@ public abstract class MetadataLogContract {
                                                         1,
                                                         List.of(create("x")),
                                                         0,
-                                                        new AuditStamp("test", 0)))));
+                                                        new AuditContext("test", 0)))));
         assertEquals(Errno.ESTALE, refused.errno());
         assertEquals(before, log.appliedPosition());
     }
@@ -218,7 +218,7 @@ public abstract class MetadataLogContract {
                         1,
                         Collections.nCopies(200, new IssuedCommand(Caller.ROOT, 1, set)),
                         0,
-                        new AuditStamp("test", 0));
+                        new AuditContext("test", 0));
         int first = done(log.submit(batch)).result().size();
         assertTrue(first < 100, first + " commands in one record");
         assertEquals(200, done(batch.submitTo(log)).result().size());

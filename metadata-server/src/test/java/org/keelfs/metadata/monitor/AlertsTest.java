@@ -37,7 +37,7 @@ final class AlertsTest {
 
     private final Alerts alerts = new Alerts(List.of(), 0);
 
-    private static List<Concern> silent(String text) {
+    private static List<Concern> unresponsive(String text) {
         return List.of(new Concern("silent:1", text, Duration.ofMinutes(1)));
     }
 
@@ -47,12 +47,12 @@ final class AlertsTest {
 
     @Test
     void comesOnceWhenTheMatterLastsAndOnceWhenItIsOver() {
-        assertEquals(List.of(), alerts.onConcerns(silent("silent for 1 s"), 0));
-        assertEquals(List.of(), alerts.onConcerns(silent("silent for 50 s"), 50_000));
+        assertEquals(List.of(), alerts.onConcerns(unresponsive("silent for 1 s"), 0));
+        assertEquals(List.of(), alerts.onConcerns(unresponsive("silent for 50 s"), 50_000));
         assertEquals(
                 List.of(new Alert("silent:1", "silent for 60 s", 0, false)),
-                alerts.onConcerns(silent("silent for 60 s"), MINUTE));
-        assertEquals(List.of(), alerts.onConcerns(silent("silent for 2 min"), 2 * MINUTE));
+                alerts.onConcerns(unresponsive("silent for 60 s"), MINUTE));
+        assertEquals(List.of(), alerts.onConcerns(unresponsive("silent for 2 min"), 2 * MINUTE));
         assertEquals(List.of(), alerts.onConcerns(NONE, 2 * MINUTE + 5_000));
         assertEquals(List.of(true), over(alerts.onConcerns(NONE, 3 * MINUTE)));
         assertEquals(List.of(), alerts.onConcerns(NONE, 4 * MINUTE));
@@ -61,26 +61,27 @@ final class AlertsTest {
     @Test
     void aShortMatterSendsNothingAndBeginsAnew() {
         for (long at = 0; at < 10 * MINUTE; at += MINUTE) {
-            assertEquals(List.of(), alerts.onConcerns(silent("silent"), at));
+            assertEquals(List.of(), alerts.onConcerns(unresponsive("silent"), at));
             assertEquals(List.of(), alerts.onConcerns(NONE, at + 30_000));
         }
     }
 
     @Test
     void aMatterThatComesAndGoesIsOne() {
-        alerts.onConcerns(silent("silent"), 0);
-        assertEquals(List.of(false), over(alerts.onConcerns(silent("silent"), MINUTE)));
+        alerts.onConcerns(unresponsive("silent"), 0);
+        assertEquals(List.of(false), over(alerts.onConcerns(unresponsive("silent"), MINUTE)));
         for (long at = 2 * MINUTE; at < 10 * MINUTE; at += 30_000) {
-            assertEquals(List.of(), alerts.onConcerns(at % MINUTE == 0 ? silent("s") : NONE, at));
+            assertEquals(
+                    List.of(), alerts.onConcerns(at % MINUTE == 0 ? unresponsive("s") : NONE, at));
         }
     }
 
     @Test
     void aRestartOfTheServerRepeatsNothing() {
-        alerts.onConcerns(silent("silent"), 0);
-        assertEquals(1, alerts.onConcerns(silent("silent"), MINUTE).size());
+        alerts.onConcerns(unresponsive("silent"), 0);
+        assertEquals(1, alerts.onConcerns(unresponsive("silent"), MINUTE).size());
         var next = new Alerts(alerts.told(), 2 * MINUTE);
-        assertEquals(List.of(), next.onConcerns(silent("silent"), 2 * MINUTE));
+        assertEquals(List.of(), next.onConcerns(unresponsive("silent"), 2 * MINUTE));
         assertEquals(List.of(true), over(next.onConcerns(NONE, 4 * MINUTE)));
     }
 

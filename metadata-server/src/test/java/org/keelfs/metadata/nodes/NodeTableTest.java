@@ -46,12 +46,12 @@ class NodeTableTest {
         var nodes = new NodeTable(List.of(old), HEARTBEAT_NS, 0);
         nodes.onRegistered(old, 1, 1, 0);
         nodes.onRegistered(fresh, 1, 1, 0);
-        assertFalse(nodes.node(fresh.id()).mayBeBehind(), "it has no replicas yet");
-        assertTrue(nodes.node(old.id()).mayBeBehind());
+        assertFalse(nodes.node(fresh.id()).mayBeStale(), "it has no replicas yet");
+        assertTrue(nodes.node(old.id()).mayBeStale());
         nodes.onCompared(Set.of(old.id()), 0);
-        assertTrue(nodes.node(old.id()).mayBeBehind(), "this comparison began too early");
+        assertTrue(nodes.node(old.id()).mayBeStale(), "this comparison began too early");
         nodes.onCompared(Set.of(old.id()), 20 * SECOND_NS);
-        assertFalse(nodes.node(old.id()).mayBeBehind());
+        assertFalse(nodes.node(old.id()).mayBeStale());
     }
 
     @Test
@@ -85,11 +85,11 @@ class NodeTableTest {
         assertEquals(Set.of(chunk), nodes.chunksToCompare(4), "it missed another write meanwhile");
         nodes.onChunksCompared(Set.of(chunk), 4);
         nodes.onUnrepaired(row.id(), chunk, 5);
-        assertTrue(nodes.node(row.id()).mayBeBehind());
+        assertTrue(nodes.node(row.id()).mayBeStale());
         assertEquals(Set.of(), nodes.chunksToCompare(SECOND_NS));
         assertEquals(Set.of(chunk), nodes.chunksToCompare(60 * SECOND_NS));
         nodes.onChunksCompared(Set.of(chunk), 60 * SECOND_NS);
-        assertFalse(nodes.node(row.id()).mayBeBehind());
+        assertFalse(nodes.node(row.id()).mayBeStale());
     }
 
     @Test
@@ -102,7 +102,7 @@ class NodeTableTest {
         }
         assertEquals(Set.of(row.id()), nodes.toCompare(1));
         nodes.onCompared(Set.of(row.id()), 2);
-        assertFalse(nodes.node(row.id()).mayBeBehind());
+        assertFalse(nodes.node(row.id()).mayBeStale());
     }
 
     @ParameterizedTest
@@ -154,7 +154,7 @@ class NodeTableTest {
         nodes.onResumed(nodes.node(row.id()), stored, 1, 1, new FixedClock(0, DAY_NS + DAY_NS / 2));
         assertEquals(Set.of(), nodes.toCompare(DAY_NS / 2 - 1));
         assertEquals(Set.of(row.id()), nodes.toCompare(DAY_NS / 2));
-        assertFalse(nodes.node(row.id()).mayBeBehind());
+        assertFalse(nodes.node(row.id()).mayBeStale());
     }
 
     @Test
@@ -162,8 +162,8 @@ class NodeTableTest {
         var row = NodeRows.of(1, "a");
         var old = new NodeTable(List.of(), SECOND_NS, 0);
         old.onRegistered(row, 1, 1, 0);
-        var silent = old.updateRow(row.id(), new FixedClock(3 * SECOND_NS, 0));
-        assertTrue(isBehindAfterResuming(silent, 0));
+        var unresponsive = old.updateRow(row.id(), new FixedClock(3 * SECOND_NS, 0));
+        assertTrue(isBehindAfterResuming(unresponsive, 0));
         assertTrue(isBehindAfterResuming(row, 6 * SECOND_NS));
         assertFalse(isBehindAfterResuming(row, 4 * SECOND_NS));
     }
@@ -171,7 +171,7 @@ class NodeTableTest {
     private static boolean isBehindAfterResuming(NodeRow row, long afterNs) {
         var nodes = new NodeTable(List.of(row), SECOND_NS, 0);
         nodes.onResumed(nodes.node(row.id()), row, 1, 1, new FixedClock(afterNs, 0));
-        return nodes.node(row.id()).mayBeBehind();
+        return nodes.node(row.id()).mayBeStale();
     }
 
     private record FixedClock(long nanoTime, long wallNs) implements Clock {

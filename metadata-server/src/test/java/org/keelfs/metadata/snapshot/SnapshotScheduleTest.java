@@ -95,8 +95,8 @@ final class SnapshotScheduleTest {
         }
         SnapshotSchedule full = SnapshotSchedule.parse("1h:200,1d:54");
         add(0, true);
-        full.requireRoom(rows);
+        full.requireCapacity(rows);
         add(0, false);
-        assertThrows(FsException.class, () -> full.requireRoom(rows));
+        assertThrows(FsException.class, () -> full.requireCapacity(rows));
     }
 }

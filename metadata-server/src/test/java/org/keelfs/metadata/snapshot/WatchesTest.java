@@ -7,14 +7,14 @@ import static org.junit.jupiter.api.Assertions.assertSame;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.keelfs.audit.AuditStamp;
+import org.keelfs.audit.AuditContext;
 import org.keelfs.base.Clock;
 import org.keelfs.metadata.tables.StoredTables;
 import org.keelfs.metadata.transaction.CommandObserver;
 import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.schema.Tables;
@@ -27,7 +27,7 @@ import org.keelfs.wire.proto.MetadataProto.CommandResult;
 /** The rings of events. */
 final class WatchesTest {
     private final Watches watches = new Watches(Clock.SYSTEM);
-    private final AuditStamp stamp = new AuditStamp("host", 1);
+    private final AuditContext stamp = new AuditContext("host", 1);
     private final Tables tables = StoredTables.inMemory();
     private final WatchRequest.Builder place = WatchRequest.newBuilder();
 
@@ -45,7 +45,7 @@ final class WatchesTest {
                         CreateCommand.of(InodeId.ROOT, Name.of("n".repeat(255)), 0100644));
         for (int i = 0; i < count; i++) {
             observer.onCommand(
-                    tables, SessionRights.ROOT, issued, CommandResult.getDefaultInstance());
+                    tables, SessionPrivileges.ROOT, issued, CommandResult.getDefaultInstance());
         }
         observer.onEnd(written);
     }

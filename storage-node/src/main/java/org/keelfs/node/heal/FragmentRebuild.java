@@ -120,7 +120,7 @@ final class FragmentRebuild {
     }
 
     private void write(SectorRun run, PayloadBuffer sectors) throws InterruptedException {
-        store.awaitRoom(sectors.length());
+        store.awaitCapacity(sectors.length());
         FsException.require(store.hasSpace(sectors.length()), Errno.ENOSPC, "no space on the disk");
         long epoch = order.getEpoch();
         RegisterReply reply =

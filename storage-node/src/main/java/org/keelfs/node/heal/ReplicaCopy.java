@@ -462,7 +462,7 @@ final class ReplicaCopy {
                 }
             }
         }
-        store.awaitRoom(length);
+        store.awaitCapacity(length);
         if (!store.hasSpace(length)) {
             throw new FsException(Errno.ENOSPC, "no space on the disk");
         }

@@ -95,7 +95,7 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
     /**
      * Opens the table.
      *
-     * @param memoryBytesMax the heap that the index may take; see {@link #hasRoom}
+     * @param memoryBytesMax the heap that the index may take; see {@link #hasCapacity}
      * @param cacheBytes block cache of RocksDB
      * @param onLoading runs now and then while {@link #load} makes progress
      */
@@ -520,20 +520,21 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
     // ---- memory ----
 
     /**
-     * Whether the index is within its budget. Otherwise a request must {@link #awaitRoom} first.
+     * Whether the index is within its budget. Otherwise a request must {@link #awaitCapacity}
+     * first.
      */
-    public boolean hasRoom() {
-        return budget.hasRoom();
+    public boolean hasCapacity() {
+        return budget.hasCapacity();
     }
 
     @Override
-    public void awaitRoom() throws InterruptedException {
-        while (!budget.hasRoom()) {
+    public void awaitCapacity() throws InterruptedException {
+        while (!budget.hasCapacity()) {
             commit().awaitDurable(commit().appendedPosition());
             for (var stripe : stripes) {
                 stripe.trim();
             }
-            if (!budget.hasRoom()) {
+            if (!budget.hasCapacity()) {
                 TimeUnit.MILLISECONDS.sleep(1); // A checkpoint is writing the entries.
             }
         }

@@ -31,7 +31,7 @@ final class IndexBudget {
         return limit;
     }
 
-    boolean hasRoom() {
+    boolean hasCapacity() {
         return bytes.get() < limit;
     }
 

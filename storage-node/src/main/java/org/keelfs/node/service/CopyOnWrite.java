@@ -143,7 +143,7 @@ public final class CopyOnWrite {
 
     private Outcome run(ChunkId chunk, Membership.CopySource origin, boolean bySealer) {
         try {
-            store.awaitRoom(RECORD_BYTES_MAX);
+            store.awaitCapacity(RECORD_BYTES_MAX);
 
             // A sealing client retries only as long as it lacks a majority.
             boolean space =

@@ -15,7 +15,7 @@ import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.Rpcs;
-import org.keelfs.security.capability.CapabilityRights;
+import org.keelfs.security.capability.CapabilityPermissions;
 import org.keelfs.security.capability.CapabilityVerdict;
 import org.keelfs.security.capability.CapabilityVerifier;
 import org.keelfs.security.tls.Role;
@@ -85,7 +85,7 @@ public final class PushService {
         ByteString client = forwarded ? holderOf(push.getCapability()) : request.peer().subject();
         if (!(verifier.verify(push.getCapability(), client, clock.nowMs())
                         instanceof CapabilityVerdict.Valid(Capability capability))
-                || (capability.getRights() & CapabilityRights.WRITE) == 0) {
+                || (capability.getRights() & CapabilityPermissions.WRITE) == 0) {
             throw new RpcException(RpcStatus.REFUSED, "the capability allows no write");
         }
         Set<Integer> left = new HashSet<>(forwarded ? List.of() : capability.getMembersList());

@@ -19,7 +19,7 @@ import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.FrameCodec;
 import org.keelfs.wire.RegisterCodec;
-import org.keelfs.wire.SectorAnswer;
+import org.keelfs.wire.SectorOutcome;
 
 /**
  * The state of one frame (batch) of sector operations while the node processes it. It collects the
@@ -35,7 +35,7 @@ final class SectorFrame implements ReplicaEffects<Integer> {
     private final RpcRequest request;
     private final ChunkIndex index;
     private final SegmentLog log;
-    private final SectorAnswer[] answers;
+    private final SectorOutcome[] answers;
     private final List<LocatedRead> reads = new ArrayList<>(0);
     private final BitSet salvaged = new BitSet(0);
     private final long arrivedNs = System.nanoTime();
@@ -49,7 +49,7 @@ final class SectorFrame implements ReplicaEffects<Integer> {
         this.request = request;
         this.index = index;
         this.log = log;
-        this.answers = new SectorAnswer[operations];
+        this.answers = new SectorOutcome[operations];
     }
 
     @Override
@@ -64,7 +64,7 @@ final class SectorFrame implements ReplicaEffects<Integer> {
 
     @Override
     public void reply(Integer operation, RegisterReply reply, long needed) {
-        answer(operation, new SectorAnswer.Replied(reply));
+        answer(operation, new SectorOutcome.Replied(reply));
         position = Math.max(position, needed);
         if (reply instanceof RegisterReply.StampsAnswer answer) {
             stampRuns += answer.stamps().size();
@@ -92,7 +92,7 @@ final class SectorFrame implements ReplicaEffects<Integer> {
         salvaged.set(operation);
     }
 
-    void answer(int operation, SectorAnswer answer) {
+    void answer(int operation, SectorOutcome answer) {
         answers[operation] = answer;
     }
 
@@ -144,7 +144,7 @@ final class SectorFrame implements ReplicaEffects<Integer> {
             for (var plan : reads) {
                 var fetched = plan.fetch(pool, index);
                 memory.add(fetched.memory());
-                answer(plan.operation(), new SectorAnswer.Replied(fetched.reply()));
+                answer(plan.operation(), new SectorOutcome.Replied(fetched.reply()));
             }
             var reply = RegisterCodec.encodeReplies(Arrays.asList(answers));
             boolean crowded = commit.isCrowded() || pool.bytesInUse() > pool.budgetBytes() / 2;

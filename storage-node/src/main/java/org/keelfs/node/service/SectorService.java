@@ -31,14 +31,14 @@ import org.keelfs.register.ValueRun;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
-import org.keelfs.security.capability.CapabilityRights;
+import org.keelfs.security.capability.CapabilityPermissions;
 import org.keelfs.security.capability.CapabilityVerdict;
 import org.keelfs.security.capability.CapabilityVerifier;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.GarbledFrameException;
 import org.keelfs.wire.PushTags;
 import org.keelfs.wire.RegisterCodec;
-import org.keelfs.wire.SectorAnswer;
+import org.keelfs.wire.SectorOutcome;
 import org.keelfs.wire.proto.NodeProto.Capability;
 import org.keelfs.wire.proto.NodeProto.SectorBatchReply;
 import org.keelfs.wire.proto.NodeProto.SectorBatchRequest;
@@ -171,7 +171,7 @@ public final class SectorService {
 
     private void onBatch(RpcRequest request, SectorBatchRequest batch) {
         var payload = request.payload();
-        if (!store.commit().hasRoom(payload.length())) {
+        if (!store.commit().hasCapacity(payload.length())) {
             request.fail(RpcStatus.BUSY, "too many bytes wait for the disk");
             return;
         }
@@ -290,7 +290,7 @@ public final class SectorService {
     private void carryOut(SectorFrame frame, int from, IntConsumer operations) {
         try {
             for (int i = from; i < frame.operationCount(); i++) {
-                if (!index.hasRoom()) {
+                if (!index.hasCapacity()) {
                     carryOutLater(frame, i, operations);
                     return;
                 }
@@ -317,7 +317,7 @@ public final class SectorService {
                 frame,
                 () -> {
                     try {
-                        index.awaitRoom();
+                        index.awaitCapacity();
                     } catch (InterruptedException | RuntimeException e) {
                         frame.abandon(RpcStatus.FAILED, "the store of this node has failed: " + e);
                         return;
@@ -348,16 +348,16 @@ public final class SectorService {
         var request = operation.request();
         switch (verdict) {
             case CapabilityVerdict.Expired _ ->
-                    frame.answer(i, new SectorAnswer.CapabilityRefused(true));
+                    frame.answer(i, new SectorOutcome.CapabilityRefused(true));
             case CapabilityVerdict.Invalid _ ->
-                    frame.answer(i, new SectorAnswer.CapabilityRefused(false));
+                    frame.answer(i, new SectorOutcome.CapabilityRefused(false));
             case CapabilityVerdict.Valid(Capability capability) -> {
                 if (!allows(capability, request)) {
                     String kind = request.getClass().getSimpleName();
                     limited.say(
                             kind,
                             kind + " of " + request.chunk() + " refused: beyond its capability");
-                    frame.answer(i, new SectorAnswer.CapabilityRefused(false));
+                    frame.answer(i, new SectorOutcome.CapabilityRefused(false));
                 } else if (!space && hasBytes(request)) {
                     frame.reply(i, new RegisterReply.Refused(RegisterReply.Reason.NO_SPACE), 0);
                 } else {
@@ -387,7 +387,7 @@ public final class SectorService {
                                 new ChunkId(capability.getOrigin()),
                                 capability.getOriginEpoch(),
                                 capability.getCopiedEpoch()),
-                (capability.getRights() & CapabilityRights.HEAL) != 0);
+                (capability.getRights() & CapabilityPermissions.HEAL) != 0);
     }
 
     private void run(int i, RegisterRequest request, Membership membership, SectorFrame frame) {
@@ -403,13 +403,13 @@ public final class SectorService {
         int any =
                 switch (request) {
                     case RegisterRequest.Write write when fills(capability, write) ->
-                            CapabilityRights.FILL;
+                            CapabilityPermissions.FILL;
                     case RegisterRequest.Write write
                             when !write.repair()
-                                    && (capability.getRights() & CapabilityRights.WRITE) == 0
+                                    && (capability.getRights() & CapabilityPermissions.WRITE) == 0
                                     && onlyRepairs(write) ->
-                            CapabilityRights.SEAL;
-                    default -> CapabilityRights.allowing(request);
+                            CapabilityPermissions.SEAL;
+                    default -> CapabilityPermissions.allowing(request);
                 };
         // Staging requires the capability's exact epoch, because each epoch has its own staged
         // runs and a capability covers very many epochs.
@@ -420,7 +420,8 @@ public final class SectorService {
                 && (!stages || request.epoch() == capability.getEpoch())
                 && capability.getChunk() == request.chunk().value()
                 && Long.compareUnsigned(request.epoch(), capability.getEpoch()) <= 0
-                && (request.epoch() != 0 || (capability.getRights() & CapabilityRights.HEAL) != 0)
+                && (request.epoch() != 0
+                        || (capability.getRights() & CapabilityPermissions.HEAL) != 0)
                 && (capability.getRights() & any) != 0;
     }
 
@@ -525,7 +526,7 @@ public final class SectorService {
      * the same timestamp replaces nothing, so the writer cannot change the fragment afterwards.
      */
     private static boolean fills(Capability capability, RegisterRequest.Write write) {
-        return (capability.getRights() & CapabilityRights.FILL) != 0
+        return (capability.getRights() & CapabilityPermissions.FILL) != 0
                 && !write.repair()
                 && write.payload() != null
                 && write.run().end() <= capability.getSectors()

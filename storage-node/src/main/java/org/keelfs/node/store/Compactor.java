@@ -363,7 +363,7 @@ final class Compactor {
         int length =
                 pieces.stream().mapToInt(piece -> piece.run().count()).sum()
                         * Payload.STORED_SECTOR_BYTES;
-        while (!commit.hasRoom(length)) {
+        while (!commit.hasCapacity(length)) {
             commit.awaitDurable(commit.appendedPosition());
         }
         PayloadBuffer memory = pool.allocate(length, MEMORY_TIMEOUT_MS);
@@ -387,7 +387,7 @@ final class Compactor {
                 synchronized (families.lock(family)) {
                     long _ = commit.appendRetained(move, good);
                     for (long member : families.members(family).toArray()) {
-                        index.awaitRoom();
+                        index.awaitCapacity();
                         families.relocate(member, move);
                     }
                 }

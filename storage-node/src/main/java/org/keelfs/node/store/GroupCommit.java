@@ -79,7 +79,7 @@ public final class GroupCommit implements AutoCloseable {
      *
      * @param durable position up to which the recovered log is durable
      * @param inFlightBytesMax limit of bytes that are appended but not durable; see {@link
-     *     #hasRoom}
+     *     #hasCapacity}
      * @param onFatal called once when a write or sync fails; no request gets a reply after that
      */
     GroupCommit(
@@ -225,7 +225,7 @@ public final class GroupCommit implements AutoCloseable {
     }
 
     /** Whether this many more bytes stay within the limit of bytes in flight. */
-    public boolean hasRoom(long moreBytes) {
+    public boolean hasCapacity(long moreBytes) {
         long now = inFlightBytes.get();
         // A single frame is always admitted, because otherwise a limit below its size would block
         // all writes.

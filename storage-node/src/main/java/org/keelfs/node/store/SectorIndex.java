@@ -39,7 +39,7 @@ public interface SectorIndex extends AutoCloseable {
     /**
      * Waits until the index is within its memory budget. The caller must not hold any chunk's lock.
      */
-    void awaitRoom() throws InterruptedException;
+    void awaitCapacity() throws InterruptedException;
 
     /**
      * Marks the sectors at this location as unreadable. Returns false if they have been relocated

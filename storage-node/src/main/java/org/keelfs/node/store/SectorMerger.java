@@ -52,7 +52,7 @@ final class SectorMerger {
     void run() throws SegmentUnavailableException, InterruptedException {
         long beganNs = System.nanoTime();
         for (long chunk : families.unmerged()) {
-            index.awaitRoom();
+            index.awaitCapacity();
             merge(chunk);
             if (System.nanoTime() - beganNs > RUN_NS) {
                 return;

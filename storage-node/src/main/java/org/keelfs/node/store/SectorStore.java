@@ -203,11 +203,11 @@ public final class SectorStore implements AutoCloseable {
      * Waits until there is buffer space for a record of this size. The caller must not hold any
      * chunk's lock.
      */
-    public void awaitRoom(long bytes) throws InterruptedException {
-        while (!commit.hasRoom(bytes)) {
+    public void awaitCapacity(long bytes) throws InterruptedException {
+        while (!commit.hasCapacity(bytes)) {
             commit.awaitDurable(commit.appendedPosition());
         }
-        index.awaitRoom();
+        index.awaitCapacity();
     }
 
     /** Whether this many bytes of sectors can be stored without using the disk's reserve. */

@@ -52,7 +52,7 @@ class FragmentSourcesTest {
     private final BufferPool pool = new BufferPool("test", 16 << 20);
     private final List<ByteBuffer> stored = new ArrayList<>();
     private final List<Fragment> fragments = new ArrayList<>();
-    private final Set<Integer> silent = new HashSet<>();
+    private final Set<Integer> unresponsive = new HashSet<>();
     private final Map<Integer, Integer> damagedSector = new HashMap<>();
     private final Set<Integer> asked = new HashSet<>();
 
@@ -83,7 +83,7 @@ class FragmentSourcesTest {
         int i = node.value() - 1;
         asked.add(i);
         SectorRun run = request.run();
-        if (silent.contains(i)) {
+        if (unresponsive.contains(i)) {
             throw new RpcException(RpcStatus.UNREACHABLE, "silent");
         }
         int damaged = damagedSector.getOrDefault(i, -1);
@@ -135,10 +135,10 @@ class FragmentSourcesTest {
     void eachFragmentIsDecodedAfterEachLossOfTwo() throws InterruptedException {
         for (int wanted = 0; wanted < CODE.fragments(); wanted++) {
             for (int other = 0; other < CODE.fragments(); other++) {
-                silent.clear();
-                silent.addAll(List.of(wanted, other));
+                unresponsive.clear();
+                unresponsive.addAll(List.of(wanted, other));
                 FragmentSources sources = sources(wanted);
-                assertEquals(stored.get(wanted), rebuilt(sources), "without " + silent);
+                assertEquals(stored.get(wanted), rebuilt(sources), "without " + unresponsive);
                 assertEquals(Set.of(), sources.bad(), "silence is no damage");
             }
         }
@@ -147,7 +147,7 @@ class FragmentSourcesTest {
     @Test
     void allFragmentsMayBeDamagedInDifferentRows() throws InterruptedException {
         IntStream.range(0, CODE.fragments()).forEach(i -> damagedSector.put(i, 20 + i));
-        silent.add(0);
+        unresponsive.add(0);
         assertEquals(stored.getFirst(), rebuilt(sources(0, 1, 2, 3, 4, 5)));
     }
 
@@ -172,7 +172,7 @@ class FragmentSourcesTest {
         first.findBad();
         assertEquals(Set.of(2), first.bad());
         assertEquals(right, rebuilt(sources(2, 2)));
-        silent.add(0);
+        unresponsive.add(0);
         assertEquals(stored.getFirst(), rebuilt(sources(0, 2)));
     }
 }

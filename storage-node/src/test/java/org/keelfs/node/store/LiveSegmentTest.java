@@ -107,8 +107,8 @@ class LiveSegmentTest {
         }
 
         @Override
-        public void awaitRoom() throws InterruptedException {
-            index.awaitRoom();
+        public void awaitCapacity() throws InterruptedException {
+            index.awaitCapacity();
         }
 
         @Override

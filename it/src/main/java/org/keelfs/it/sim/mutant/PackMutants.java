@@ -12,7 +12,7 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.ErasureCode;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.SectorRun;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.namespace.Packs;
 import org.keelfs.register.QuorumLost;
 import org.keelfs.register.ReadOutcome;
@@ -46,7 +46,7 @@ final class PackMutants {
         public LayoutRules layoutRules() {
             return new LayoutRules(SEAL_TIMEOUT_NS) {
                 @Override
-                protected boolean endsWrites(Ask ask, SessionRights rights) {
+                protected boolean endsWrites(Ask ask, SessionPrivileges privileges) {
                     return false;
                 }
             };

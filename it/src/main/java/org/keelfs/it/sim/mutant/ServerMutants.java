@@ -5,11 +5,11 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.it.sim.SimRules;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.metadata.layout.rules.ChunkChange;
-import org.keelfs.metadata.layout.rules.ChunkWant;
 import org.keelfs.metadata.layout.rules.Epochs;
 import org.keelfs.metadata.layout.rules.Fences;
 import org.keelfs.metadata.layout.rules.LayoutDecision;
 import org.keelfs.metadata.layout.rules.LayoutRules;
+import org.keelfs.metadata.layout.rules.RequestedChunk;
 import org.keelfs.metadata.layout.rules.Sealing;
 import org.keelfs.model.InodeId;
 import org.keelfs.register.Hint;
@@ -19,7 +19,7 @@ import org.keelfs.register.WholeChunk;
 import org.keelfs.schema.ChunkRow;
 import org.keelfs.schema.GarbageRow;
 import org.keelfs.schema.Tables;
-import org.keelfs.security.capability.CapabilityRights;
+import org.keelfs.security.capability.CapabilityPermissions;
 
 /** Metadata servers that break one rule. */
 final class ServerMutants {
@@ -161,7 +161,7 @@ final class ServerMutants {
     static final class NodeSealsPeer extends SimRules {
         @Override
         public int rightsOfPeer() {
-            return super.rightsOfPeer() | CapabilityRights.SEAL;
+            return super.rightsOfPeer() | CapabilityPermissions.SEAL;
         }
     }
 
@@ -184,7 +184,7 @@ final class ServerMutants {
                         boolean sealerLives,
                         long nowNs) {
                     boolean ignores =
-                            ask.want().use() == ChunkWant.Use.READ
+                            ask.want().use() == RequestedChunk.Use.READ
                                     && ask.lease().mode() == LeaseMode.READ
                                     && ask.want().inode().isInSnapshot() == inSnapshot;
                     return super.decide(

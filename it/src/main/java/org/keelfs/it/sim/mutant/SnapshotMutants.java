@@ -10,7 +10,7 @@ import org.keelfs.metadata.layout.rules.LayoutDecision;
 import org.keelfs.metadata.layout.rules.LayoutRules;
 import org.keelfs.metadata.layout.rules.Sealing;
 import org.keelfs.model.InodeId;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.schema.ChunkRow;
 import org.keelfs.schema.SnapshotTables;
 import org.keelfs.schema.Tables;
@@ -137,8 +137,8 @@ final class SnapshotMutants {
         public LayoutRules layoutRules() {
             return new LayoutRules(SEAL_TIMEOUT_NS) {
                 @Override
-                protected boolean endsWrites(Ask ask, SessionRights rights) {
-                    return !ask.want().inode().isInSnapshot() && super.endsWrites(ask, rights);
+                protected boolean endsWrites(Ask ask, SessionPrivileges privileges) {
+                    return !ask.want().inode().isInSnapshot() && super.endsWrites(ask, privileges);
                 }
             };
         }

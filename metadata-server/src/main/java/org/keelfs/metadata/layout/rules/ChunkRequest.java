@@ -10,7 +10,7 @@ import org.keelfs.base.Invariant;
 import org.keelfs.metadata.lease.table.LeaseNeed;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.register.Hint;
 import org.keelfs.register.WholeChunk;
 import org.keelfs.schema.ChunkRow;
@@ -24,17 +24,17 @@ import org.keelfs.schema.ChunkRow;
 public class ChunkRequest {
     final SessionId session;
     final int volume;
-    final SessionRights rights;
-    final List<ChunkWant> wants;
-    final @Nullable ChunkAnswer[] answers;
+    final SessionPrivileges privileges;
+    final List<RequestedChunk> wants;
+    final @Nullable ChunkResult[] answers;
 
-    /** Changes to be recorded, keyed by the index of the {@link ChunkWant} that needs them. */
+    /** Changes to be recorded, keyed by the index of the {@link RequestedChunk} that needs them. */
     final TreeMap<Integer, Pending> pending = new TreeMap<>();
 
     int attempts;
 
     /** Chunks in a new readers' epoch, which the server seals before they are copied. */
-    final List<ChunkAnswer> unsettled = new ArrayList<>();
+    final List<ChunkResult> unsettled = new ArrayList<>();
 
     /** Files whose leases must be recalled before a SHARED epoch is allocated. */
     final Set<InodeId> toRecall = new LinkedHashSet<>();
@@ -58,20 +58,23 @@ public class ChunkRequest {
     }
 
     /** A request of a session with the role root. */
-    public ChunkRequest(SessionId session, int volume, List<ChunkWant> wants) {
-        this(session, volume, SessionRights.ROOT, wants);
+    public ChunkRequest(SessionId session, int volume, List<RequestedChunk> wants) {
+        this(session, volume, SessionPrivileges.ROOT, wants);
     }
 
     /**
      * @param volume the volume that the session has mounted
      */
     public ChunkRequest(
-            SessionId session, int volume, SessionRights rights, List<ChunkWant> wants) {
-        this.rights = rights;
+            SessionId session,
+            int volume,
+            SessionPrivileges privileges,
+            List<RequestedChunk> wants) {
+        this.privileges = privileges;
         this.session = session;
         this.volume = volume;
         this.wants = wants;
-        this.answers = new ChunkAnswer[wants.size()];
+        this.answers = new ChunkResult[wants.size()];
     }
 
     public final SessionId session() {
@@ -83,7 +86,7 @@ public class ChunkRequest {
      * the server seals on behalf of an unprivileged session that is not the last writer.
      */
     public final boolean maySeal(ChunkRow row) {
-        return !rights.isLimited() || row.lastWriter() == session.value();
+        return !privileges.isUnprivileged() || row.lastWriter() == session.value();
     }
 
     /** The changes that the driver must record now. */
@@ -103,9 +106,9 @@ public class ChunkRequest {
     }
 
     /** Returns one reply for each requested chunk, in request order. */
-    public final List<ChunkAnswer> answers() {
-        var all = new ArrayList<ChunkAnswer>(answers.length);
-        for (ChunkAnswer answer : answers) {
+    public final List<ChunkResult> answers() {
+        var all = new ArrayList<ChunkResult>(answers.length);
+        for (ChunkResult answer : answers) {
             Invariant.check(answer != null, "a request of %s has all its answers", session);
             all.add(answer);
         }
@@ -113,7 +116,7 @@ public class ChunkRequest {
     }
 
     /** The chunks that the driver must seal now, and record OPEN. */
-    public final List<ChunkAnswer> unsettled() {
+    public final List<ChunkResult> unsettled() {
         return List.copyOf(unsettled);
     }
 

@@ -2,10 +2,10 @@ package org.keelfs.metadata.layout.rules;
 
 import org.jspecify.annotations.Nullable;
 import org.keelfs.lease.LeaseMode;
-import org.keelfs.metadata.layout.rules.ChunkWant.Use;
+import org.keelfs.metadata.layout.rules.RequestedChunk.Use;
 import org.keelfs.metadata.lease.table.LeaseState;
 import org.keelfs.model.SessionId;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.register.WholeChunk;
 import org.keelfs.schema.ChunkRow;
 
@@ -57,7 +57,7 @@ public class LayoutRules {
     public record Ask(
             SessionId session,
             LeaseState lease,
-            ChunkWant want,
+            RequestedChunk want,
             @Nullable WholeChunk before,
             long lastEviction,
             boolean inSnapshot) {
@@ -156,8 +156,8 @@ public class LayoutRules {
      * relies on the epoch that its packer has read, and the reader of a snapshot keeps its layout
      * after the snapshot is deleted.
      */
-    protected boolean endsWrites(Ask ask, SessionRights rights) {
-        return rights.isLimited()
+    protected boolean endsWrites(Ask ask, SessionPrivileges privileges) {
+        return privileges.isUnprivileged()
                 || ask.want().use() == Use.FREEZE
                 || ask.want().inode().isInSnapshot();
     }

@@ -27,7 +27,7 @@ import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SessionId;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.namespace.EarlyChunks;
 import org.keelfs.namespace.Restores;
@@ -96,7 +96,7 @@ public final class LayoutTable<R extends ChunkRequest> {
      * Requests that wait for a closed position, or for a chunk whose replica set is about to
      * change.
      */
-    private List<R> behind = new ArrayList<>();
+    private List<R> waitingRequests = new ArrayList<>();
 
     /**
      * The volume of each snapshot that is being created or deleted. Requests for these volumes
@@ -118,7 +118,7 @@ public final class LayoutTable<R extends ChunkRequest> {
         /**
          * Whether a majority of these nodes can store a copy of their chunk, for a write or a trim.
          */
-        default boolean hasRoomToCopy(ReplicaSet replicas, boolean forBytes) {
+        default boolean hasSpaceToCopy(ReplicaSet replicas, boolean forBytes) {
             return true;
         }
     }
@@ -137,7 +137,7 @@ public final class LayoutTable<R extends ChunkRequest> {
         WAIT
     }
 
-    private static ChunkPosition positionOf(ChunkWant want) {
+    private static ChunkPosition positionOf(RequestedChunk want) {
         return new ChunkPosition(want.inode(), want.index());
     }
 
@@ -161,7 +161,7 @@ public final class LayoutTable<R extends ChunkRequest> {
         }
         if (held.contains(request.volume)
                 || request.wants.stream().anyMatch(want -> waits(want, tables))) {
-            behind.add(request);
+            waitingRequests.add(request);
             return Next.WAIT;
         }
         VolumeRow volume = tables.volume(request.volume);
@@ -170,14 +170,14 @@ public final class LayoutTable<R extends ChunkRequest> {
                 new Reachability(
                         tables,
                         request.session,
-                        request.rights,
+                        request.privileges,
                         id -> leases.held(request.session, id).mode() != LeaseMode.NONE);
         for (int i = 0; i < request.answers.length; i++) {
             if (request.answers[i] == null) {
                 try {
                     request.answers[i] = answer(request, i, volume, tables, quotas, reach, nowNs);
                 } catch (FsException e) {
-                    request.answers[i] = ChunkAnswer.refused(e.errno());
+                    request.answers[i] = ChunkResult.refused(e.errno());
                 }
             }
         }
@@ -196,15 +196,15 @@ public final class LayoutTable<R extends ChunkRequest> {
      * @param request asks for exactly one chunk, for reading
      * @return null if the session is unprivileged or the chunk is not OPEN in a readers' epoch
      */
-    public @Nullable ChunkAnswer withGrant(R request, Tables tables, long nowNs) {
-        ChunkWant want = request.wants.getFirst();
+    public @Nullable ChunkResult withGrant(R request, Tables tables, long nowNs) {
+        RequestedChunk want = request.wants.getFirst();
         ChunkId id = tables.chunkAt(want.inode(), want.index());
         ChunkRow row = id == null ? null : tables.chunk(id);
         if (row == null
                 || !row.opened()
                 || row.lastWriter() != 0
                 || row.exposed()
-                || request.rights.isLimited()
+                || request.privileges.isUnprivileged()
                 || want.inode().isInSnapshot()
                 || leases.held(request.session, want.inode()).mode() != LeaseMode.READ
                 || held.contains(request.volume)
@@ -214,18 +214,18 @@ public final class LayoutTable<R extends ChunkRequest> {
         Invariant.check(
                 decide(request, tables, nowNs) == Next.ANSWER,
                 "a reader joins an epoch of readers");
-        ChunkAnswer answer = request.answers().getFirst();
+        ChunkResult answer = request.answers().getFirst();
         return answer.refusal() == null ? answer : null;
     }
 
-    private boolean waits(ChunkWant want, Tables tables) {
+    private boolean waits(RequestedChunk want, Tables tables) {
         return closed.contains(positionOf(want))
                 || (!changing.isEmpty()
                         && changing.contains(tables.chunkAt(want.inode(), want.index())));
     }
 
     /** Returns the reply for one requested chunk, or null if a change must come first. */
-    private @Nullable ChunkAnswer answer(
+    private @Nullable ChunkResult answer(
             R request,
             int i,
             @Nullable VolumeRow volume,
@@ -234,30 +234,30 @@ public final class LayoutTable<R extends ChunkRequest> {
             Reachability reach,
             long nowNs) {
         if (leases.isOpen(request.session) && !leases.isActive(request.session)) {
-            return ChunkAnswer.refused(Errno.EAGAIN); // It was suspended while the request waited.
+            return ChunkResult.refused(Errno.EAGAIN); // It was suspended while the request waited.
         }
-        ChunkWant want = request.wants.get(i);
+        RequestedChunk want = request.wants.get(i);
         InodeRow inode = tables.inode(want.inode());
         boolean reachable =
                 inode == null
                         ? EarlyChunks.areAllowed(tables, request.session, want.inode())
                         : inode.volume() == request.volume;
         if (!reachable || volume == null) {
-            return ChunkAnswer.refused(Errno.ESTALE);
+            return ChunkResult.refused(Errno.ESTALE);
         }
         want = allowed(request, want, inode, tables, reach);
         if (inode != null && !inode.attributes().isRegular()) {
-            return ChunkAnswer.refused(Errno.EINVAL);
+            return ChunkResult.refused(Errno.EINVAL);
         }
-        if (want.use() == ChunkWant.Use.SHARED
+        if (want.use() == RequestedChunk.Use.SHARED
                 && (inode == null || !inode.attributes().isSharedDevice())) {
-            return ChunkAnswer.refused(Errno.EPERM);
+            return ChunkResult.refused(Errno.EPERM);
         }
         boolean inFile = FileSize.hasChunk(want.index(), volume.chunkBytes());
         ChunkId id = inFile ? tables.chunkAt(want.inode(), want.index()) : null;
         Errno restored = id == null ? null : Restores.refusal(tables, id);
         if (restored != null) {
-            return ChunkAnswer.refused(restored);
+            return ChunkResult.refused(restored);
         }
         ChunkRow row = id == null ? null : tables.chunk(id);
         // No other session can have a lease on a file that this session has yet to create.
@@ -296,9 +296,9 @@ public final class LayoutTable<R extends ChunkRequest> {
         return packed == null
                 ? carryOut(request, i, ask, row, decision, volume)
                 : switch (decision) {
-                    case PACKED -> ChunkAnswer.of(packed);
+                    case PACKED -> ChunkResult.of(packed);
                     case OVERLAY -> later(request, i, overlay(ask, packed, volume));
-                    default -> ChunkAnswer.refused(Errno.ENOLCK);
+                    default -> ChunkResult.refused(Errno.ENOLCK);
                 };
     }
 
@@ -335,14 +335,14 @@ public final class LayoutTable<R extends ChunkRequest> {
     /**
      * Restricts a chunk request to what the session's permissions allow. Throws if they forbid it.
      */
-    private ChunkWant allowed(
+    private RequestedChunk allowed(
             R request,
-            ChunkWant want,
+            RequestedChunk want,
             @Nullable InodeRow inode,
             Tables tables,
             Reachability reach) {
-        SessionRights rights = request.rights;
-        if (want.use() == ChunkWant.Use.SPARE) {
+        SessionPrivileges privileges = request.privileges;
+        if (want.use() == RequestedChunk.Use.SPARE) {
             FsException.require(
                     inode == null && tables.chunkAt(want.inode(), want.index()) == null,
                     Errno.EEXIST,
@@ -351,54 +351,56 @@ public final class LayoutTable<R extends ChunkRequest> {
         if (want.inode().isInSnapshot()) {
             FsException.require(
                     !want.write()
-                            && want.use() != ChunkWant.Use.CHANGE
-                            && want.use() != ChunkWant.Use.SHARED,
+                            && want.use() != RequestedChunk.Use.CHANGE
+                            && want.use() != RequestedChunk.Use.SHARED,
                     Errno.EROFS,
                     "a snapshot is read-only");
         }
-        if (!rights.isLimited()) {
+        if (!privileges.isUnprivileged()) {
             return want;
         }
         if (inode == null) {
             FsException.require(
-                    rights.role() == VolumeRole.WRITER, Errno.EROFS, "a reader creates no file");
+                    privileges.role() == VolumeRole.WRITER,
+                    Errno.EROFS,
+                    "a reader creates no file");
             return want;
         }
         FsException.require(
                 reach.includes(inode)
                         && SessionPermissions.allows(
-                                tables, rights, inode, SessionPermissions.Use.READ),
+                                tables, privileges, inode, SessionPermissions.Use.READ),
                 Errno.EACCES,
                 "no right to read");
-        if (SessionPermissions.allows(tables, rights, inode, SessionPermissions.Use.WRITE)) {
+        if (SessionPermissions.allows(tables, privileges, inode, SessionPermissions.Use.WRITE)) {
             return want;
         }
         // A reader in a SHARED epoch has to write values back, and so could modify data.
         FsException.require(
-                !want.write() && want.use() != ChunkWant.Use.SHARED,
-                SessionPermissions.refusal(rights, SessionPermissions.Use.WRITE),
+                !want.write() && want.use() != RequestedChunk.Use.SHARED,
+                SessionPermissions.refusal(privileges, SessionPermissions.Use.WRITE),
                 "no right to write");
         return want.readOnly();
     }
 
-    private @Nullable ChunkAnswer carryOut(
+    private @Nullable ChunkResult carryOut(
             R request,
             int i,
             LayoutRules.Ask ask,
             @Nullable ChunkRow row,
             LayoutDecision decision,
             VolumeRow volume) {
-        ChunkWant want = ask.want();
+        RequestedChunk want = ask.want();
         long writer = writer(row, ask);
         if (row == null) {
             boolean inFile = FileSize.hasChunk(want.index(), volume.chunkBytes());
             return switch (decision) {
-                case ABSENT -> ChunkAnswer.ABSENT;
+                case ABSENT -> ChunkResult.ABSENT;
                 case CREATE -> later(request, i, create(want, writer, volume, inFile));
-                default -> ChunkAnswer.refused(Errno.ENOLCK);
+                default -> ChunkResult.refused(Errno.ENOLCK);
             };
         }
-        if (decision != LayoutDecision.TAKE_OVER && rules.endsWrites(ask, request.rights)) {
+        if (decision != LayoutDecision.TAKE_OVER && rules.endsWrites(ask, request.privileges)) {
             handedOver.remove(row.id());
         }
         Sealing sealing = sealings.get(row.id());
@@ -406,15 +408,15 @@ public final class LayoutTable<R extends ChunkRequest> {
             // A second seal by the server would be a second sealer (R3).
             case CONTINUE_SEAL ->
                     request.maySeal(row)
-                            ? ChunkAnswer.of(row, sealing == null ? null : sealing.hint())
+                            ? ChunkResult.of(row, sealing == null ? null : sealing.hint())
                             : later(request, i, draw(want, row, writer));
-            case GO_ON -> ChunkAnswer.of(row, sealing == null ? null : sealing.hint());
+            case GO_ON -> ChunkResult.of(row, sealing == null ? null : sealing.hint());
             case FRESH -> later(request, i, draw(want, row, writer));
             case TAKE_OVER -> later(request, i, takeOver(want, row, writer));
             // Readers would get a copy that its nodes cannot open.
             case COPY ->
-                    ask.changes() && !placer.hasRoomToCopy(row.replicas(), want.write())
-                            ? ChunkAnswer.refused(Errno.ENOSPC)
+                    ask.changes() && !placer.hasSpaceToCopy(row.replicas(), want.write())
+                            ? ChunkResult.refused(Errno.ENOSPC)
                             : later(request, i, copy(want, row, writer));
             case SETTLE ->
                     request.attempts < ATTEMPTS_MAX
@@ -423,9 +425,9 @@ public final class LayoutTable<R extends ChunkRequest> {
                                     i,
                                     new Pending(
                                             draw(want, row, 0).change(), row.hint(), null, true))
-                            : ChunkAnswer.refused(Errno.EAGAIN);
-            case WAIT -> ChunkAnswer.refused(Errno.EAGAIN);
-            default -> ChunkAnswer.refused(Errno.ENOLCK);
+                            : ChunkResult.refused(Errno.EAGAIN);
+            case WAIT -> ChunkResult.refused(Errno.EAGAIN);
+            default -> ChunkResult.refused(Errno.ENOLCK);
         };
     }
 
@@ -438,7 +440,7 @@ public final class LayoutTable<R extends ChunkRequest> {
         return writes ? ask.session().value() : 0;
     }
 
-    private static @Nullable ChunkAnswer later(ChunkRequest request, int i, Pending pending) {
+    private static @Nullable ChunkResult later(ChunkRequest request, int i, Pending pending) {
         request.pending.put(i, pending);
         return null;
     }
@@ -452,7 +454,7 @@ public final class LayoutTable<R extends ChunkRequest> {
                         || leases.held(sealing.sealer(), sealing.inode()).mode() != LeaseMode.NONE);
     }
 
-    private Pending create(ChunkWant want, long writer, VolumeRow volume, boolean inFile) {
+    private Pending create(RequestedChunk want, long writer, VolumeRow volume, boolean inFile) {
         if (want.wrappedKey().length == 0 || !inFile) {
             throw new FsException(Errno.EINVAL, "a new chunk needs a wrapped key and an index");
         }
@@ -468,7 +470,7 @@ public final class LayoutTable<R extends ChunkRequest> {
     /**
      * Plans a copy, which each node of the frozen chunk makes from its own replica (decision 0070).
      */
-    private Pending copy(ChunkWant want, ChunkRow row, long writer) {
+    private Pending copy(RequestedChunk want, ChunkRow row, long writer) {
         long created = epochs.getAsLong();
         return new Pending(
                 new ChunkChange.Copy(
@@ -477,7 +479,7 @@ public final class LayoutTable<R extends ChunkRequest> {
                 null);
     }
 
-    private Pending draw(ChunkWant want, ChunkRow row, long writer) {
+    private Pending draw(RequestedChunk want, ChunkRow row, long writer) {
         long epoch = epochs.getAsLong();
         return new Pending(
                 new ChunkChange.Draw(
@@ -486,7 +488,7 @@ public final class LayoutTable<R extends ChunkRequest> {
                 null);
     }
 
-    private Pending takeOver(ChunkWant want, ChunkRow row, long writer) {
+    private Pending takeOver(RequestedChunk want, ChunkRow row, long writer) {
         var change =
                 new ChunkChange.TakeOver(row.id(), want.inode(), want.index(), row.epoch(), writer);
         return new Pending(change, null, handedOver.get(row.id()));
@@ -524,16 +526,16 @@ public final class LayoutTable<R extends ChunkRequest> {
                     sealings.put(row.id(), sealing);
                 }
                 if (entry.getValue().settles()) {
-                    request.unsettled.add(ChunkAnswer.of(row, hint));
+                    request.unsettled.add(ChunkResult.of(row, hint));
                     continue;
                 }
                 WholeChunk before = entry.getValue().before();
                 request.answers[i] =
                         before == null
-                                ? ChunkAnswer.of(row, hint)
-                                : ChunkAnswer.takenOver(row, before);
+                                ? ChunkResult.of(row, hint)
+                                : ChunkResult.takenOver(row, before);
             } else if (request.attempts >= ATTEMPTS_MAX) {
-                request.answers[i] = ChunkAnswer.refused(Errno.EAGAIN);
+                request.answers[i] = ChunkResult.refused(Errno.EAGAIN);
             }
         }
         request.attempts++;
@@ -613,8 +615,8 @@ public final class LayoutTable<R extends ChunkRequest> {
     }
 
     private List<R> takeBehind() {
-        List<R> ready = behind;
-        behind = new ArrayList<>();
+        List<R> ready = waitingRequests;
+        waitingRequests = new ArrayList<>();
         return ready;
     }
 

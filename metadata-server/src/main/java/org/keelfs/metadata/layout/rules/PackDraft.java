@@ -5,7 +5,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.SessionId;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.schema.Fragment;
 import org.keelfs.schema.PackRow;
 
@@ -20,7 +20,7 @@ import org.keelfs.schema.PackRow;
  */
 public record PackDraft(
         SessionId session,
-        SessionRights rights,
+        SessionPrivileges privileges,
         ChunkPosition at,
         @Nullable ChunkId chunk,
         long epoch,

@@ -9,7 +9,7 @@ import org.keelfs.metadata.access.SessionPermissions;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.FileSize;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.namespace.Chunks;
 import org.keelfs.namespace.InodeEdit;
 import org.keelfs.namespace.Packs;
@@ -18,9 +18,9 @@ import org.keelfs.schema.ChunkRow;
 import org.keelfs.schema.Counter;
 import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.PackedChunkRow;
-import org.keelfs.schema.PersonRow;
 import org.keelfs.schema.SnapshotRow;
 import org.keelfs.schema.Tables;
+import org.keelfs.schema.UserRow;
 import org.keelfs.schema.VolumeOwner;
 import org.keelfs.schema.VolumeRow;
 
@@ -41,7 +41,7 @@ public class PackRules {
      */
     public final void require(
             Tables tables,
-            SessionRights rights,
+            SessionPrivileges privileges,
             ChunkPosition at,
             @Nullable ChunkId chunk,
             long epoch) {
@@ -61,11 +61,11 @@ public class PackRules {
                 "a shared block device is not packed");
         // The server cannot verify the contents, so packing needs write permission.
         FsException.require(
-                SessionPermissions.allows(tables, rights, file, SessionPermissions.Use.WRITE),
+                SessionPermissions.allows(tables, privileges, file, SessionPermissions.Use.WRITE),
                 Errno.EACCES,
                 "packing needs the right to write the file");
         FsException.require(
-                !rights.isLimited() || !file.hasFlag(InodeEdit.APPEND_ONLY),
+                !privileges.isUnprivileged() || !file.hasFlag(InodeEdit.APPEND_ONLY),
                 Errno.EPERM,
                 "only the role root packs an append-only file");
         FsException.require(
@@ -79,10 +79,10 @@ public class PackRules {
                 throw new FsException(Errno.EAGAIN, "the chunk was written or moved");
             }
             FsException.require(
-                    !rights.isLimited()
+                    !privileges.isUnprivileged()
                             || (!row.isFrozen()
                                     && (!isInSnapshot(tables, file.volume(), at, chunk)
-                                            || ownsVolume(tables, rights, file))),
+                                            || ownsVolume(tables, privileges, file))),
                     Errno.EPERM,
                     "only the role root packs a chunk of a clone or a snapshot");
         }
@@ -92,13 +92,13 @@ public class PackRules {
      * Whether the session's user owns this private volume. The owner may delete its snapshots, so
      * they need no protection from the owner's packs.
      */
-    private static boolean ownsVolume(Tables tables, SessionRights rights, InodeRow file) {
-        return rights.isPerson()
+    private static boolean ownsVolume(Tables tables, SessionPrivileges privileges, InodeRow file) {
+        return privileges.isLoggedInUser()
                 && tables.volume(file.volume()) instanceof VolumeRow volume
                 && volume.owner() instanceof VolumeOwner owner
-                && tables.people().person(owner.user()) instanceof PersonRow person
-                && person.account().equals(owner.account())
-                && rights.hasUid(person.uid());
+                && tables.users().user(owner.user()) instanceof UserRow user
+                && user.account().equals(owner.account())
+                && privileges.hasUid(user.uid());
     }
 
     /** Whether nobody has written the chunk since a reader got it in this epoch, and nobody can. */
@@ -115,7 +115,7 @@ public class PackRules {
         ChunkPosition at = draft.at();
         ChunkId chunk = draft.chunk();
         long pack = draft.pack().id();
-        require(tables, draft.rights(), at, chunk, draft.epoch());
+        require(tables, draft.privileges(), at, chunk, draft.epoch());
         if (draft.exists()) {
             FsException.require(
                     tables.packs().pack(pack) != null, Errno.EAGAIN, "the equal pack was deleted");
@@ -126,7 +126,7 @@ public class PackRules {
         // packer has fabricated.
         boolean staysHeld =
                 chunk != null
-                        && draft.rights().isLimited()
+                        && draft.privileges().isUnprivileged()
                         && tables.snapshots().shares(at.inode(), at.index())
                         && !isInSnapshot(tables, draft.pack().volume(), at, chunk);
         if (chunk != null && !staysHeld) {

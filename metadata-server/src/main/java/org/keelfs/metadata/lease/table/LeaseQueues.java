@@ -205,8 +205,8 @@ final class LeaseQueues {
                 && inode.ownLeaseSuffices(session, kindOf(mode))) {
             return own;
         }
-        boolean room = session.leases.size() < config.leasesPerSessionMax();
-        return room && isFree(inode, session, kindOf(mode)) ? hold(session, id, mode) : null;
+        boolean headroom = session.leases.size() < config.leasesPerSessionMax();
+        return headroom && isFree(inode, session, kindOf(mode)) ? hold(session, id, mode) : null;
     }
 
     /**

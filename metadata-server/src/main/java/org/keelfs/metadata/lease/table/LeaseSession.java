@@ -17,7 +17,7 @@ final class LeaseSession {
      * The session's lease term plus the margin. After this long without a renewal, its mount no
      * longer uses any lease.
      */
-    final long silenceNs;
+    final long livenessTimeoutNs;
 
     /** The session's leases in least-recently-used order. Every lookup moves a lease to the end. */
     final Map<Leasable, HeldLease> leases = new LinkedHashMap<>(16, 0.75f, true);
@@ -60,9 +60,9 @@ final class LeaseSession {
         boolean isDistrusted;
     }
 
-    LeaseSession(SessionId id, long silenceNs, long nowNs) {
+    LeaseSession(SessionId id, long livenessTimeoutNs, long nowNs) {
         this.id = id;
-        this.silenceNs = silenceNs;
+        this.livenessTimeoutNs = livenessTimeoutNs;
         heardNs = nowNs;
         progress.atNs = nowNs;
     }
@@ -112,20 +112,20 @@ final class LeaseSession {
                 && own.recallKeep != null;
     }
 
-    long silenceDeadlineNs(LeaseTableConfig config) {
+    long livenessDeadlineNs(LeaseTableConfig config) {
         if (suspension.stage == Suspension.Stage.SUSPENDED) {
             return Math.max(suspension.expiresNs, heardNs + config.abandonNs());
         }
         if (condemned) {
-            return heardNs + silenceNs;
+            return heardNs + livenessTimeoutNs;
         }
         Long sinceNs = recalled.isEmpty() ? wantedNs : Long.valueOf(oldestRecallNs());
         if (sinceNs == null) {
-            return heardNs + Math.max(config.abandonNs(), silenceNs);
+            return heardNs + Math.max(config.abandonNs(), livenessTimeoutNs);
         }
         // A long-unresponsive session may just have woken up, so it gets one recall interval to
         // respond.
-        return Math.max(heardNs + silenceNs, sinceNs + config.recallRepeatNs());
+        return Math.max(heardNs + livenessTimeoutNs, sinceNs + config.recallRepeatNs());
     }
 
     long stallDeadlineNs(LeaseTableConfig config) {

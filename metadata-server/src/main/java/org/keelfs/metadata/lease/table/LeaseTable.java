@@ -37,7 +37,7 @@ public final class LeaseTable {
     private static final int EXCUSED_RECALLS_MAX = 16;
 
     /** Progress excuses an unprivileged session only for this long after its oldest recall. */
-    public static final long LIMITED_RECALL_NS_MAX = 120_000_000_000L;
+    public static final long UNPRIVILEGED_RECALL_NS_MAX = 120_000_000_000L;
 
     private final LeaseTableConfig config;
     private final Map<SessionId, LeaseSession> sessions = new LinkedHashMap<>();
@@ -87,9 +87,9 @@ public final class LeaseTable {
     /**
      * Marks a session as below the role root, so that it cannot hold up the others for long. It
      * gets only one term to reclaim its leases after a restart, and cannot extend a recall beyond
-     * {@link #LIMITED_RECALL_NS_MAX} by returning other leases.
+     * {@link #UNPRIVILEGED_RECALL_NS_MAX} by returning other leases.
      */
-    public void limit(SessionId session) {
+    public void markUnprivileged(SessionId session) {
         Objects.requireNonNull(sessions.get(session)).progress.isDistrusted = true;
     }
 
@@ -109,7 +109,7 @@ public final class LeaseTable {
     }
 
     /** Time since the session's last renewal; 0 for an unknown one. */
-    public long silentNs(SessionId id, long nowNs) {
+    public long unresponsiveNs(SessionId id, long nowNs) {
         LeaseSession session = sessions.get(id);
         return session == null ? 0 : nowNs - session.heardNs;
     }
@@ -260,8 +260,7 @@ public final class LeaseTable {
      * or later.
      *
      * @param token the driver's number for the request, which must not be in use
-     * @param needs at most one for each inode; either all of them are of a command, or
-     *     none is
+     * @param needs at most one for each inode; either all of them are of a command, or none is
      */
     public void onRequest(
             long token, SessionId session, List<LeaseNeed> needs, long nowNs, LeaseEffects out) {
@@ -494,7 +493,7 @@ public final class LeaseTable {
             if (s.isRecording()) {
                 continue;
             }
-            if (servedNs >= s.silenceDeadlineNs(config)) {
+            if (servedNs >= s.livenessDeadlineNs(config)) {
                 expire(s, s.condemned ? UNRETURNED : "it is unreachable", out);
             } else if (servedNs >= s.stallDeadlineNs(config)) {
                 // The session learns this at its next renewal. The session may use its leases
@@ -518,7 +517,7 @@ public final class LeaseTable {
         for (LeaseSession s : sessions.values()) {
             if (!s.isRecording()) {
                 next = Math.min(next, s.reclaiming ? reclaimDeadlineNs(s) : Long.MAX_VALUE);
-                next = Math.min(next, s.silenceDeadlineNs(config));
+                next = Math.min(next, s.livenessDeadlineNs(config));
                 next = Math.min(next, s.stallDeadlineNs(config));
                 next = Math.min(next, s.repeatDeadlineNs(config));
             }
@@ -540,7 +539,7 @@ public final class LeaseTable {
         LeaseSession session = lease.session;
         if (!session.progress.isDistrusted
                 || (lease.recallKeep != null
-                        && nowNs - session.oldestRecallNs() < LIMITED_RECALL_NS_MAX)) {
+                        && nowNs - session.oldestRecallNs() < UNPRIVILEGED_RECALL_NS_MAX)) {
             noteProgress(session, nowNs);
         }
     }
@@ -736,8 +735,8 @@ public final class LeaseTable {
         return Math.min(
                 restartedNs
                         + (session.progress.isDistrusted ? 1 : RECLAIM_TERMS_MAX)
-                                * session.silenceNs,
-                session.heardNs + session.silenceNs);
+                                * session.livenessTimeoutNs,
+                session.heardNs + session.livenessTimeoutNs);
     }
 
     private void maybeEndGrace() {

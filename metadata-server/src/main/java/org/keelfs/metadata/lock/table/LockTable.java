@@ -13,10 +13,10 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FairBudget;
 import org.keelfs.base.Invariant;
 import org.keelfs.lock.InodeLocks;
-import org.keelfs.lock.LockAnswer;
-import org.keelfs.lock.LockAnswer.Status;
 import org.keelfs.lock.LockKind;
 import org.keelfs.lock.LockOp;
+import org.keelfs.lock.LockResult;
+import org.keelfs.lock.LockResult.Status;
 import org.keelfs.lock.LockTableConfig;
 import org.keelfs.lock.RangeLock;
 import org.keelfs.metadata.lease.table.LeaseTable;
@@ -82,7 +82,7 @@ public final class LockTable {
     }
 
     /** The last request of a session on an inode, with its reply. */
-    private record Answered(long sequence, LockAnswer answer) {}
+    private record Answered(long sequence, LockResult answer) {}
 
     /** Locks of one inode. Kept for a while after the last use. */
     private static final class Inode {
@@ -119,14 +119,14 @@ public final class LockTable {
      * @param sequence higher than in all other requests of the session, except when this one is
      *     repeated
      */
-    public LockAnswer onRequest(
+    public LockResult onRequest(
             SessionId session, long sequence, InodeId id, LockOp op, long nowNs, LockEffects out) {
         if (op instanceof LockOp.Reclaim) {
             if (!leases.isReclaiming(session) && !leases.isResuming(session)) {
-                return LockAnswer.of(Status.LOST);
+                return LockResult.of(Status.LOST);
             }
         } else if (leases.isGrace()) {
-            return LockAnswer.of(Status.GRACE);
+            return LockResult.of(Status.GRACE);
         }
         Inode inode = inodes.get(id);
         Answered last = inode == null ? null : inode.answered.get(session);
@@ -135,11 +135,11 @@ public final class LockTable {
         }
         Session s = session(session);
         if (sequence <= (last == null ? s.floor : last.sequence)) {
-            return LockAnswer.of(Status.STALE);
+            return LockResult.of(Status.STALE);
         }
-        if (!hasRoom(session, op, last == null)) {
+        if (!hasCapacity(session, op, last == null)) {
             hurry(nowNs);
-            if (!hasRoom(session, op, !s.inodes.contains(id))) {
+            if (!hasCapacity(session, op, !s.inodes.contains(id))) {
                 return refuse(s, session, sequence, id, op);
             }
             inode = inodes.get(id);
@@ -154,7 +154,7 @@ public final class LockTable {
         }
         noteUser(inode, session, nowNs);
         waits.steps.beginInput();
-        LockAnswer answer = answer(session, id, inode, op, nowNs, out);
+        LockResult answer = answer(session, id, inode, op, nowNs, out);
         inode.answered.put(session, new Answered(sequence, answer));
         return answer;
     }
@@ -163,7 +163,7 @@ public final class LockTable {
      * Whether the memory budget allows the request. Locks that a mount already holds, and their
      * release, may exceed the share that applies to new locks.
      */
-    private boolean hasRoom(SessionId session, LockOp op, boolean firstUse) {
+    private boolean hasCapacity(SessionId session, LockOp op, boolean firstUse) {
         int ranges =
                 switch (op) {
                     case LockOp.Lock _ -> 2;
@@ -175,20 +175,21 @@ public final class LockTable {
         long bytes = (long) ranges * RANGE_BYTES + (firstUse ? INODE_BYTES : 0);
         boolean wish = op instanceof LockOp.Lock || (firstUse && !(op instanceof LockOp.Reclaim));
         Object holder = session(session).holder;
-        boolean leavesRoom =
+        boolean leavesHeadroom =
                 holder instanceof SessionId
                         || memory.heldBy(holder) + bytes <= config.bytesMax() / 4 * 3;
         return wish
-                ? memory.hasRoom(holder, bytes)
-                : bytes == 0 || (leavesRoom && memory.total() + bytes <= config.bytesMax() / 2 * 3);
+                ? memory.hasCapacity(holder, bytes)
+                : bytes == 0
+                        || (leavesHeadroom && memory.total() + bytes <= config.bytesMax() / 2 * 3);
     }
 
-    private LockAnswer refuse(Session s, SessionId session, long sequence, InodeId id, LockOp op) {
+    private LockResult refuse(Session s, SessionId session, long sequence, InodeId id, LockOp op) {
         if (!(op instanceof LockOp.Lock || op instanceof LockOp.Test)) {
-            return LockAnswer.of(Status.GRACE);
+            return LockResult.of(Status.GRACE);
         }
         // A delayed copy of this request must not take effect once memory is available again.
-        LockAnswer answer = LockAnswer.of(Status.TOO_MANY);
+        LockResult answer = LockResult.of(Status.TOO_MANY);
         Inode inode = inodes.get(id);
         if (inode != null && s.inodes.contains(id)) {
             inode.answered.put(session, new Answered(sequence, answer));
@@ -217,7 +218,7 @@ public final class LockTable {
         inode.lastUser = session;
     }
 
-    private LockAnswer answer(
+    private LockResult answer(
             SessionId session, InodeId id, Inode inode, LockOp op, long nowNs, LockEffects out) {
         if (op instanceof LockOp.Reclaim reclaim && leases.isResuming(session)) {
             return resume(session, id, inode, reclaim, nowNs, out);
@@ -227,17 +228,17 @@ public final class LockTable {
         if (holder != null && !holder.equals(session)) {
             inode.askers.add(session);
             leases.recallLocks(id, nowNs, out);
-            return LockAnswer.of(Status.RECALLING);
+            return LockResult.of(Status.RECALLING);
         }
         return switch (op) {
             case LockOp.Lock lock -> lock(session, id, inode, lock, nowNs, out);
             case LockOp.Unlock unlock -> {
                 waits.unlock(id, unlock.range(), out);
-                yield LockAnswer.of(Status.DONE);
+                yield LockResult.of(Status.DONE);
             }
             case LockOp.Test test -> {
                 RangeLock conflict = waits.locks(id).conflict(test.range());
-                yield new LockAnswer(
+                yield new LockResult(
                         conflict == null ? Status.DONE : Status.CONFLICT, conflict, false);
             }
             case LockOp.Cancel cancel -> cancel(id, cancel);
@@ -249,7 +250,7 @@ public final class LockTable {
                     wakeAskers(id, inode, out);
                     handOver.locks().forEach(held -> waits.locks(id).put(held));
                 }
-                yield LockAnswer.of(Status.DONE);
+                yield LockResult.of(Status.DONE);
             }
             case LockOp.Reclaim reclaim -> reclaim(session, id, reclaim);
         };
@@ -259,7 +260,7 @@ public final class LockTable {
         return sessions.computeIfAbsent(id, _ -> new Session(holders.apply(id)));
     }
 
-    private LockAnswer lock(
+    private LockResult lock(
             SessionId session,
             InodeId id,
             Inode inode,
@@ -268,18 +269,18 @@ public final class LockTable {
             LockEffects out) {
         if (delegatedTo(id) != null) {
             // No honest mount asks for locks that it grants itself.
-            return LockAnswer.of(Status.TOO_MANY);
+            return LockResult.of(Status.TOO_MANY);
         }
         RangeLock wanted = op.range();
         InodeLocks locks = waits.locks(id);
         if (waits.waitOf(id, wanted.owner(), op.waiter()) != null) {
             // The holder may have renewed its session since the first request, and died then.
             locks.forEachBlocker(wanted, owner -> leases.onWanted(owner.session(), nowNs));
-            return LockAnswer.of(Status.WAITING);
+            return LockResult.of(Status.WAITING);
         }
         int max = config.rangesPerInodeMax();
         if (locks.rangeCount() >= max && locks.held(session).size() >= max) {
-            return LockAnswer.of(Status.TOO_MANY);
+            return LockResult.of(Status.TOO_MANY);
         }
         if (wanted.owner().kind() == LockKind.FLOCK && !locks.holds(wanted)) {
             // A conversion releases the old lock first, even when the new one is refused.
@@ -291,13 +292,13 @@ public final class LockTable {
             // The holder of a delegation takes exclusive locks without asking. A suspended session
             // would not learn of them, because a shared lock leaves no change stamp on the inode.
             boolean mayDelegate = wanted.exclusive() || !leases.isAnySuspended();
-            return new LockAnswer(
+            return new LockResult(
                     Status.DONE,
                     null,
                     mayDelegate && maybeDelegate(session, id, inode, nowNs, out));
         }
         locks.forEachBlocker(wanted, owner -> leases.onWanted(owner.session(), nowNs));
-        LockAnswer.Status status = Status.CONFLICT;
+        LockResult.Status status = Status.CONFLICT;
         if (op.waits()) {
             inode.quietAtNs = nowNs + config.quietNs();
             status = waits.wouldDeadlock(id, wanted) ? Status.DEADLOCK : Status.WAITING;
@@ -306,7 +307,7 @@ public final class LockTable {
             waits.await(id, wanted, op.waiter());
         }
         waits.settle(id, out);
-        return new LockAnswer(status, conflict, false);
+        return new LockResult(status, conflict, false);
     }
 
     private boolean maybeDelegate(
@@ -340,17 +341,17 @@ public final class LockTable {
         inode.askers.clear();
     }
 
-    private LockAnswer cancel(InodeId id, LockOp.Cancel cancel) {
+    private LockResult cancel(InodeId id, LockOp.Cancel cancel) {
         LockWaits.Wait wait = waits.waitOf(id, cancel.range().owner(), cancel.waiter());
         if (wait != null) {
             waits.leave(wait);
-            return LockAnswer.of(Status.CANCELLED);
+            return LockResult.of(Status.CANCELLED);
         }
         boolean granted = waits.locks(id).holds(cancel.range());
-        return LockAnswer.of(granted ? Status.DONE : Status.CANCELLED);
+        return LockResult.of(granted ? Status.DONE : Status.CANCELLED);
     }
 
-    private LockAnswer reclaim(SessionId session, InodeId id, LockOp.Reclaim reclaim) {
+    private LockResult reclaim(SessionId session, InodeId id, LockOp.Reclaim reclaim) {
         InodeLocks locks = waits.locks(id);
         boolean lost =
                 reclaim.delegated()
@@ -361,12 +362,12 @@ public final class LockTable {
                                                 !waits.steps.areLeft()
                                                         || locks.conflict(lock) != null);
         if (lost) {
-            return LockAnswer.of(Status.LOST);
+            return LockResult.of(Status.LOST);
         }
         if (!reclaim.delegated()) {
             reclaim.locks().forEach(locks::put);
         }
-        return LockAnswer.of(Status.DONE);
+        return LockResult.of(Status.DONE);
     }
 
     // ---- suspension ----
@@ -409,7 +410,7 @@ public final class LockTable {
         for (InodeId id : s.inodes) {
             Inode inode = Objects.requireNonNull(inodes.get(id));
             inode.answered.computeIfPresent(
-                    session, (_, last) -> new Answered(last.sequence, LockAnswer.of(Status.STALE)));
+                    session, (_, last) -> new Answered(last.sequence, LockResult.of(Status.STALE)));
             inode.askers.remove(session);
             wakeAskers(id, inode, out);
             for (LockWaits.Wait wait : waits.on(id)) {
@@ -427,7 +428,7 @@ public final class LockTable {
      * session, because the mount may have missed replies. The driver has checked the inode's stamp,
      * unless the session is among the {@link #holders}.
      */
-    private LockAnswer resume(
+    private LockResult resume(
             SessionId session,
             InodeId id,
             Inode inode,
@@ -436,12 +437,12 @@ public final class LockTable {
             LockEffects out) {
         endDelegation(session, id, inode, nowNs, out);
         if (delegatedTo(id) != null) {
-            return LockAnswer.of(Status.LOST);
+            return LockResult.of(Status.LOST);
         }
         InodeLocks locks = waits.locks(id);
         locks.held(session).forEach(locks::remove);
         session(session).unclaimed.remove(id);
-        LockAnswer answer = reclaim(session, id, reclaim);
+        LockResult answer = reclaim(session, id, reclaim);
         waits.settle(id, out);
         return answer;
     }

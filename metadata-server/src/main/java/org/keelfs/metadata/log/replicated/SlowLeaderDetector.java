@@ -31,7 +31,7 @@ public class SlowLeaderDetector {
     private static final long TICK_NS_MAX = 250_000_000L;
 
     /** Time after which a server that stepped down may be a candidate again. */
-    private static final long SILENCE_NS = 60_000_000_000L;
+    private static final long LIVENESS_TIMEOUT_NS = 60_000_000_000L;
 
     /** A server that stepped down rejoins if the others have had no leader for this long. */
     private static final long LEADERLESS_NS = 5_000_000_000L;
@@ -52,7 +52,7 @@ public class SlowLeaderDetector {
     private long waitedNs;
     private boolean committing;
     private int slowCommits;
-    private boolean silent;
+    private boolean unresponsive;
 
     /**
      * While silent, when the silence ends. Otherwise, the earliest time at which the next may
@@ -71,8 +71,8 @@ public class SlowLeaderDetector {
     }
 
     /** Whether the server has stepped down, and so must send no Raft request and accept no call. */
-    public final boolean isSilent() {
-        return silent;
+    public final boolean isUnresponsive() {
+        return unresponsive;
     }
 
     /** The leader has given an entry to Raft. */
@@ -98,11 +98,11 @@ public class SlowLeaderDetector {
     public final void onTick(boolean followersWait, boolean anotherLeads, long nowNs) {
         long passedNs = Math.min(nowNs - tickedNs, TICK_NS_MAX);
         tickedNs = nowNs;
-        waitedNs = followersWait && !silent ? waitedNs + passedNs : 0;
-        leaderlessNs = silent && !anotherLeads ? leaderlessNs + passedNs : 0;
-        succeeded = silent && (succeeded || anotherLeads);
-        if (silent && endsSilence(nowNs)) {
-            silent = false;
+        waitedNs = followersWait && !unresponsive ? waitedNs + passedNs : 0;
+        leaderlessNs = unresponsive && !anotherLeads ? leaderlessNs + passedNs : 0;
+        succeeded = unresponsive && (succeeded || anotherLeads);
+        if (unresponsive && endsSilence(nowNs)) {
+            unresponsive = false;
             untilNs = nowNs + (leaderlessNs >= LEADERLESS_NS ? NEEDED_NS : 0);
         } else if (isAtFault()) {
             giveWay(nowNs);
@@ -114,10 +114,10 @@ public class SlowLeaderDetector {
      * packets.
      */
     public final void giveWay(long nowNs) {
-        if (!silent && nowNs - untilNs >= 0) {
-            silent = true;
+        if (!unresponsive && nowNs - untilNs >= 0) {
+            unresponsive = true;
             slowCommits = 0;
-            untilNs = nowNs + SILENCE_NS;
+            untilNs = nowNs + LIVENESS_TIMEOUT_NS;
         }
     }
 

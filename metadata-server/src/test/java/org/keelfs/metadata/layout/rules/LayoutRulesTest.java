@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 import org.keelfs.lease.LeaseMode;
-import org.keelfs.metadata.layout.rules.ChunkWant.Use;
+import org.keelfs.metadata.layout.rules.RequestedChunk.Use;
 import org.keelfs.metadata.lease.table.LeaseState;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
@@ -51,7 +51,7 @@ class LayoutRulesTest {
     private static LayoutRules.Ask ask(
             SessionId session, LeaseState lease, boolean write, long knownEpoch, boolean newEpoch) {
         var use = write ? Use.CHANGE : Use.READ;
-        var want = new ChunkWant(FILE, 0, write, new byte[0], knownEpoch, newEpoch, use);
+        var want = new RequestedChunk(FILE, 0, write, new byte[0], knownEpoch, newEpoch, use);
         return new LayoutRules.Ask(session, lease, want, null, 0, false);
     }
 
@@ -73,7 +73,7 @@ class LayoutRulesTest {
 
         private static LayoutDecision next(LeaseMode mode, WholeChunk before, long lastEviction) {
             var write = mode == LeaseMode.WRITE;
-            var want = new ChunkWant(FILE, 0, write, new byte[0], 0, false, Use.READ);
+            var want = new RequestedChunk(FILE, 0, write, new byte[0], 0, false, Use.READ);
             var lease = new LeaseState(FILE, mode, 7, EPOCH + 5);
             return decide(
                     chunk(0, true),
@@ -107,7 +107,7 @@ class LayoutRulesTest {
         }
 
         private static LayoutRules.Ask ask(LeaseMode mode, boolean write, Use use) {
-            var want = new ChunkWant(FILE, 0, write, new byte[0], 0, false, use);
+            var want = new RequestedChunk(FILE, 0, write, new byte[0], 0, false, use);
             return new LayoutRules.Ask(
                     A, new LeaseState(FILE, mode, 7, BEFORE), want, null, 0, false);
         }
@@ -157,7 +157,9 @@ class LayoutRulesTest {
 
         private static LayoutRules.Ask host(
                 SessionId session, boolean write, long knownEpoch, boolean newEpoch) {
-            var want = new ChunkWant(FILE, 0, write, new byte[0], knownEpoch, newEpoch, Use.SHARED);
+            var want =
+                    new RequestedChunk(
+                            FILE, 0, write, new byte[0], knownEpoch, newEpoch, Use.SHARED);
             var none = new LeaseState(FILE, LeaseMode.NONE, 0, 0);
             return new LayoutRules.Ask(session, none, want, null, 0, false);
         }

@@ -25,7 +25,7 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SessionId;
-import org.keelfs.model.SessionRights;
+import org.keelfs.model.SessionPrivileges;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.namespace.Chunks;
 import org.keelfs.namespace.Packs;
@@ -36,9 +36,9 @@ import org.keelfs.schema.InodeRow;
 import org.keelfs.schema.PackForm;
 import org.keelfs.schema.PackRow;
 import org.keelfs.schema.PackTotals;
-import org.keelfs.schema.PersonRow;
 import org.keelfs.schema.SnapshotRow;
 import org.keelfs.schema.Tables;
+import org.keelfs.schema.UserRow;
 import org.keelfs.schema.VolumeOwner;
 import org.keelfs.schema.VolumeRow;
 
@@ -50,8 +50,8 @@ final class PackRulesTest {
     private static final long EPOCH = 5;
     private static final long PACK = 10;
     private static final IdRanges IDS = new IdRanges(List.of(new IdRanges.Range(1000, 1000)));
-    private static final SessionRights WRITER =
-            new SessionRights(VolumeRole.WRITER, IDS, IDS, null);
+    private static final SessionPrivileges WRITER =
+            new SessionPrivileges(VolumeRole.WRITER, IDS, IDS, null);
     private static final ReplicaSet NODES =
             new ReplicaSet(List.of(new NodeId(1), new NodeId(2), new NodeId(3)));
     private static final List<byte[]> HASHES = Collections.nCopies(3, new byte[32]);
@@ -75,7 +75,7 @@ final class PackRulesTest {
     }
 
     private static PackDraft draft(
-            SessionRights rights, ChunkPosition at, ChunkId replaced, long id) {
+            SessionPrivileges privileges, ChunkPosition at, ChunkId replaced, long id) {
         List<Fragment> fragments =
                 NODES.nodes().stream()
                         .map(
@@ -88,7 +88,7 @@ final class PackRulesTest {
                         .toList();
         return new PackDraft(
                 SESSION,
-                rights,
+                privileges,
                 at,
                 replaced,
                 EPOCH,
@@ -103,12 +103,14 @@ final class PackRulesTest {
                 false);
     }
 
-    private void assertRefused(Errno errno, SessionRights rights) {
+    private void assertRefused(Errno errno, SessionPrivileges privileges) {
         assertEquals(
                 errno,
                 assertThrows(
                                 FsException.class,
-                                () -> rules.commit(tables, draft(rights, AT, CHUNK, PACK), HASHES))
+                                () ->
+                                        rules.commit(
+                                                tables, draft(privileges, AT, CHUNK, PACK), HASHES))
                         .errno());
         assertNull(tables.packs().pack(PACK));
     }
@@ -126,7 +128,7 @@ final class PackRulesTest {
                         chunk.takenOver(9),
                         chunk.withExposed())) {
             tables.putChunk(changed);
-            assertRefused(Errno.EAGAIN, SessionRights.ROOT);
+            assertRefused(Errno.EAGAIN, SessionPrivileges.ROOT);
         }
     }
 
@@ -189,8 +191,8 @@ final class PackRulesTest {
     @Test
     void aChunkOfASnapshotIsPackedByTheOwnerOfAPrivateVolumeOnly() {
         tables.snapshots().add(new SnapshotRow(1, 1, "s", 0, false, false, new byte[0]));
-        var alice = new SessionRights(VolumeRole.WRITER, IDS, IDS, 1000);
-        tables.people().putPerson(new PersonRow("alice", 1000, "account", 0, List.of()));
+        var alice = new SessionPrivileges(VolumeRole.WRITER, IDS, IDS, 1000);
+        tables.users().putUser(new UserRow("alice", 1000, "account", 0, List.of()));
         assertRefused(Errno.EPERM, alice);
         tables.putVolume(
                 new VolumeRow(
@@ -202,7 +204,8 @@ final class PackRulesTest {
                         InodeId.ROOT,
                         new VolumeOwner("alice", "account", "r", 0, new byte[0])));
         assertRefused(
-                Errno.EPERM, new SessionRights(VolumeRole.WRITER, IdRanges.of(1001), IDS, 1001));
+                Errno.EPERM,
+                new SessionPrivileges(VolumeRole.WRITER, IdRanges.of(1001), IDS, 1001));
         tables.putChunk(chunk.frozen());
         assertRefused(Errno.EPERM, alice);
         // A backup of the metadata may have the chunk in the file of another user.

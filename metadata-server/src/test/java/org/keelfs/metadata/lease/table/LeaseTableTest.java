@@ -119,7 +119,7 @@ class LeaseTableTest {
                             100,
                             () -> 0);
             open(A, B);
-            table.limit(A);
+            table.markUnprivileged(A);
         }
 
         private InodeId other(int number) {
@@ -539,7 +539,7 @@ class LeaseTableTest {
         @Test
         void renewalsOfALimitedSessionDoNotProlongTheGracePeriod() {
             table.onRestart(Map.of(A, 30 * SECOND, B, 30 * SECOND), now);
-            table.limit(A);
+            table.markUnprivileged(A);
             assertTrue(table.onRenew(A, 0, false, now + 30 * SECOND, out));
             assertTrue(table.onRenew(B, 0, false, now + 30 * SECOND, out));
             table.onTick(now + 40 * SECOND, out);

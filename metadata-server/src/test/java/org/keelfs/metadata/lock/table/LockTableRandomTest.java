@@ -16,11 +16,11 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.lock.InodeLocks;
-import org.keelfs.lock.LockAnswer;
-import org.keelfs.lock.LockAnswer.Status;
 import org.keelfs.lock.LockKind;
 import org.keelfs.lock.LockOp;
 import org.keelfs.lock.LockOwner;
+import org.keelfs.lock.LockResult;
+import org.keelfs.lock.LockResult.Status;
 import org.keelfs.lock.LockTableConfig;
 import org.keelfs.lock.RangeLock;
 import org.keelfs.metadata.lease.table.LeaseTable;
@@ -130,7 +130,7 @@ final class LockTableRandomTest {
             if (own != null) {
                 local(own, inode, who, type, start, end);
             } else if (type == 0) {
-                LockAnswer answer = ask(who, inode, new LockOp.Unlock(owner(who), start, end));
+                LockResult answer = ask(who, inode, new LockOp.Unlock(owner(who), start, end));
                 if (answer.status() == Status.DONE) {
                     fill(inode, who, start, end, 0);
                 }
@@ -160,7 +160,7 @@ final class LockTableRandomTest {
             boolean waits = random.nextBoolean();
             boolean free = isFree(inode, who, wanted);
             long number = ++waiter;
-            LockAnswer answer = ask(who, inode, new LockOp.Lock(wanted, waits, number));
+            LockResult answer = ask(who, inode, new LockOp.Lock(wanted, waits, number));
             switch (answer.status()) {
                 case DONE -> {
                     assertTrue(free, "granted beside a conflict");
@@ -199,9 +199,9 @@ final class LockTableRandomTest {
         }
 
         /** The last answer may be lost, and then the request comes again, and again. */
-        private LockAnswer ask(int who, int inode, LockOp op) {
+        private LockResult ask(int who, int inode, LockOp op) {
             long number = ++sequence;
-            LockAnswer answer = table.onRequest(session(who), number, id(inode), op, now, this);
+            LockResult answer = table.onRequest(session(who), number, id(inode), op, now, this);
             for (int i = random.nextInt(3); i > 0; i--) {
                 assertEquals(
                         answer, table.onRequest(session(who), number, id(inode), op, now, this));
@@ -216,7 +216,7 @@ final class LockTableRandomTest {
                 int inode = Integer.parseInt(key.substring(key.indexOf('/') + 1));
                 var session = new SessionId(Long.parseLong(key.substring(1, key.indexOf('/'))));
                 last = "hand over " + key;
-                LockAnswer answer =
+                LockResult answer =
                         table.onRequest(
                                 session,
                                 ++sequence,
@@ -231,7 +231,7 @@ final class LockTableRandomTest {
         private void cancel(Waiting wait) {
             last = "cancel " + wait;
             int who = (int) wait.wanted.owner().number();
-            LockAnswer answer = ask(who, wait.inode, new LockOp.Cancel(wait.wanted, wait.number));
+            LockResult answer = ask(who, wait.inode, new LockOp.Cancel(wait.wanted, wait.number));
             assertEquals(Status.CANCELLED, answer.status());
             waiting.remove(wait.number);
         }

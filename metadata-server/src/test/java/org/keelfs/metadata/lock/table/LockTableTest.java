@@ -14,11 +14,11 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 import org.keelfs.lease.LeaseMode;
-import org.keelfs.lock.LockAnswer;
-import org.keelfs.lock.LockAnswer.Status;
 import org.keelfs.lock.LockKind;
 import org.keelfs.lock.LockOp;
 import org.keelfs.lock.LockOwner;
+import org.keelfs.lock.LockResult;
+import org.keelfs.lock.LockResult.Status;
 import org.keelfs.lock.LockTableConfig;
 import org.keelfs.lock.RangeLock;
 import org.keelfs.metadata.lease.table.LeaseEffects;
@@ -112,7 +112,7 @@ final class LockTableTest {
         table.invariants();
     }
 
-    private LockAnswer ask(SessionId session, InodeId inode, LockOp op) {
+    private LockResult ask(SessionId session, InodeId inode, LockOp op) {
         return table.onRequest(session, ++sequence, inode, op, now, out);
     }
 
@@ -127,7 +127,7 @@ final class LockTableTest {
     }
 
     @CanIgnoreReturnValue
-    private LockAnswer lock(RangeLock wanted, InodeId inode, boolean waits) {
+    private LockResult lock(RangeLock wanted, InodeId inode, boolean waits) {
         SessionId session = wanted.owner().session();
         return ask(session, inode, new LockOp.Lock(wanted, waits, session.value() * 100));
     }
@@ -325,8 +325,8 @@ final class LockTableTest {
             lock(posix(A, 0, 9), FILE, true);
             lock(posix(B, 20, 29), FILE, true);
             ask(A, FILE, new LockOp.HandOver(List.of()));
-            LockAnswer answer = lock(posix(B, 20, 29), FILE, true);
-            assertEquals(new LockAnswer(Status.DONE, null, false), answer);
+            LockResult answer = lock(posix(B, 20, 29), FILE, true);
+            assertEquals(new LockResult(Status.DONE, null, false), answer);
             now += LockTableConfig.forHeap(160 << 20).quietNs() + 1;
             ask(B, FILE, new LockOp.Test(posix(B, 0, 0)));
             now += LockTableConfig.forHeap(160 << 20).quietNs() + 1;
@@ -375,7 +375,7 @@ final class LockTableTest {
             unlock(posix(A, 0, 9), FILE);
             lock(posix(B, 0, 9), FILE, true);
             var op = new LockOp.Unlock(posix(A, 0, 9).owner(), 0, 9);
-            LockAnswer again = table.onRequest(A, sequence - 1, FILE, op, now, out);
+            LockResult again = table.onRequest(A, sequence - 1, FILE, op, now, out);
             assertEquals(Status.DONE, again.status());
         }
 
@@ -416,7 +416,7 @@ final class LockTableTest {
                     .forEach(session -> assertTrue(leases.onRenew(session, 0, true, now, out)));
         }
 
-        private LockAnswer inGrace(SessionId session, LockOp op) {
+        private LockResult inGrace(SessionId session, LockOp op) {
             return ask(session, FILE, op);
         }
 

@@ -24,7 +24,7 @@ class SlowLeaderDetectorTest {
             pass(ms, followersWait, false);
             detector.onEnded();
         }
-        return detector.isSilent();
+        return detector.isUnresponsive();
     }
 
     @Test
@@ -43,7 +43,7 @@ class SlowLeaderDetectorTest {
         detector.onSent();
         nowNs += 20_000_000_000L;
         pass(100, true, false);
-        assertFalse(detector.isSilent());
+        assertFalse(detector.isUnresponsive());
     }
 
     @Test
@@ -61,9 +61,9 @@ class SlowLeaderDetectorTest {
     void aLeaderThatSendsNothingIsSilentForAMinute() {
         pass(3_000, true, false);
         pass(59_000, false, true);
-        assertTrue(detector.isSilent());
+        assertTrue(detector.isUnresponsive());
         pass(1_000, false, true);
-        assertFalse(detector.isSilent());
+        assertFalse(detector.isUnresponsive());
     }
 
     @Test

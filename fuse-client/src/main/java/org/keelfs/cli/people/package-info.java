@@ -1,7 +1,0 @@
-/**
- * Commands that manage users, groups, roles and host permissions, and that log a user in and out.
- */
-@NullMarked
-package org.keelfs.cli.people;
-
-import org.jspecify.annotations.NullMarked;

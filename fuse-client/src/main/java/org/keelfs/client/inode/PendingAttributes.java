@@ -1,0 +1,33 @@
+package org.keelfs.client.inode;
+
+/**
+ * Pending changes to an inode's attributes, which the metadata server has not yet received.
+ *
+ * @param size new size in bytes, or 0 if unchanged
+ * @param mtimeNs new modification time since 1970, or 0 if unchanged
+ * @param atimeNs new access time since 1970, or 0 if unchanged
+ * @param allocatedDelta new sectors at the storage nodes that the server has not counted
+ * @param killSuidGid whether a write cleared setuid and setgid
+ */
+public record PendingAttributes(
+        long size, long mtimeNs, long atimeNs, long allocatedDelta, boolean killSuidGid) {
+    public static final PendingAttributes NOTHING = new PendingAttributes(0, 0, 0, 0, false);
+
+    /** Returns whether applications have modified the file rather than only read it. */
+    boolean isChange() {
+        return size != 0 || mtimeNs != 0 || killSuidGid;
+    }
+
+    PendingAttributes withAccess(long accessNs) {
+        return new PendingAttributes(size, mtimeNs, accessNs, allocatedDelta, killSuidGid);
+    }
+
+    PendingAttributes withSizeAtMost(long sizeMax) {
+        return new PendingAttributes(
+                Math.min(size, sizeMax), mtimeNs, atimeNs, allocatedDelta, killSuidGid);
+    }
+
+    PendingAttributes withoutKill() {
+        return new PendingAttributes(size, mtimeNs, atimeNs, allocatedDelta, false);
+    }
+}

@@ -1,0 +1,74 @@
+package org.keelfs.metadata.users;
+
+import com.google.protobuf.ByteString;
+import java.util.HashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.model.SessionPrivileges;
+import org.keelfs.schema.HostRow;
+import org.keelfs.schema.Tables;
+import org.keelfs.schema.UserRow;
+import org.keelfs.schema.VolumeRow;
+import org.keelfs.security.tls.PeerIdentity;
+import org.keelfs.security.tls.Role;
+
+/**
+ * Finds the sessions that still have a permission which their holder has lost. Holders are matched
+ * by hash, because a session knows only the hash of its holder and may have no connection. Valid
+ * during one read of the tables.
+ */
+final class RevokedPrivileges {
+    private final Tables tables;
+    private final Accounts accounts;
+    private final Map<ByteString, UserRow> persons = new HashMap<>();
+    private final Map<ByteString, HostRow> hosts = new HashMap<>();
+
+    RevokedPrivileges(Tables tables) {
+        this.tables = tables;
+        this.accounts = new Accounts(tables);
+        for (UserRow row : tables.users().usersAfter("", UserEdit.USERS_MAX)) {
+            persons.put(
+                    subject(Role.PERSON, PeerIdentity.nameOfUser(row.name()), row.account()), row);
+        }
+        for (HostRow row : tables.users().hostsAfter("", Integer.MAX_VALUE)) {
+            hosts.put(subject(Role.CLIENT, row.name(), row.account()), row);
+            hosts.put(subject(Role.CLIENT, row.name(), ""), row);
+        }
+    }
+
+    private static ByteString subject(Role role, String name, String account) {
+        return ByteString.fromHex(PeerIdentity.subjectOf(role, name, account));
+    }
+
+    boolean isLost(Session session) {
+        SessionPrivileges present = currentPrivileges(session);
+        return present == null || !present.includes(session.privileges());
+    }
+
+    /** Whether the session belongs to this user. */
+    boolean isOf(Session session, String user) {
+        UserRow userRow = persons.get(session.subject());
+        return userRow != null && userRow.name().equals(user);
+    }
+
+    private @Nullable SessionPrivileges currentPrivileges(Session session) {
+        if (!session.privileges().isLoggedInUser()) {
+            HostRow host = hosts.get(session.subject());
+            if (host != null) {
+                return host.privileges();
+            }
+            return session.privileges().isUnprivileged() ? null : SessionPrivileges.ROOT;
+        }
+        UserRow userRow = persons.get(session.subject());
+        VolumeRow volume = tables.volume(session.volume());
+        // A reset of the password deletes the slots.
+        if (userRow == null
+                || volume == null
+                || accounts.isDisabled(userRow)
+                || !accounts.hasKey(userRow.name(), volume)) {
+            return null;
+        }
+        return accounts.privilegesOf(userRow, volume);
+    }
+}
