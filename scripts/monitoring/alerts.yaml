@@ -6,7 +6,7 @@ groups:
       - alert: KeelfsMetadataServerDown
         expr: up{job="keelfs"} == 0
         for: 1m
-        annotations: { summary: "The metadata server {{ $labels.instance }} does not answer" }
+        annotations: { summary: "The metadata server {{ $labels.instance }} does not respond" }
       - alert: KeelfsNoLeader
         expr: max by (job) (keelfs_metadata_leader) == 0
         for: 1m
@@ -14,7 +14,7 @@ groups:
       - alert: KeelfsMetadataServerSilent
         expr: keelfs_metadata_member_up == 0
         for: 1m
-        annotations: { summary: "Metadata server {{ $labels.server }} does not answer the leader" }
+        annotations: { summary: "Metadata server {{ $labels.server }} does not respond to the leader" }
       - alert: KeelfsMetadataServerBehind
         expr: keelfs_metadata_member_lag_entries >= 5000
         for: 10m

@@ -44,7 +44,7 @@ async function ask(path, options) {
     if (answer.ok) return answer;
     say(await answer.text(), false);
   } catch {
-    say('The metadata server does not answer.', false);
+    say('The metadata server does not respond.', false);
   }
   return null;
 }

@@ -10,8 +10,7 @@ import java.util.List;
 public enum Metric {
     RPC_CONNECTIONS("keelfs_rpc_connections", "Open connections, incoming and outgoing"),
     RPC_UNANSWERED(
-            "keelfs_rpc_unanswered_bytes",
-            "Size of the received requests that are not answered yet"),
+            "keelfs_rpc_unanswered_bytes", "Size of the received requests that await a reply"),
     RPC_CALLS("keelfs_rpc_calls", "Calls sent", "method"),
     RPC_REQUESTS("keelfs_rpc_requests", "Requests received"),
     RPC_REFUSED("keelfs_rpc_refused", "Requests refused because of the role of their sender"),
@@ -32,7 +31,7 @@ public enum Metric {
     STORE_REPAIRED(
             "keelfs_store_repaired_sectors",
             "Damaged sectors that were repaired, written again or erased"),
-    STORE_DISK_ERRORS("keelfs_store_disk_errors", "Reads that the disk answered with an error"),
+    STORE_DISK_ERRORS("keelfs_store_disk_errors", "Reads that failed with a disk error"),
     STORE_SCRUBBED(
             "keelfs_store_last_scrub_timestamp_seconds",
             "End of the last complete scrub, seconds since 1970; 0: there was none"),
@@ -43,7 +42,7 @@ public enum Metric {
     METADATA_LEADER("keelfs_metadata_leader", "1: this metadata server leads; 0: it does not"),
     MEMBER_UP(
             "keelfs_metadata_member_up",
-            "1: the metadata server leads, or answers the leader",
+            "1: the metadata server leads, or responds to the leader",
             "server"),
     MEMBER_LAG(
             "keelfs_metadata_member_lag_entries",
@@ -120,7 +119,7 @@ public enum Metric {
             "keelfs_mount_operation_seconds",
             "Latency of operations that reached the mount: read, write, fsync, metadata",
             "kind"),
-    MOUNT_BYTES("keelfs_mount_bytes", "Bytes read and written by programs", "kind"),
+    MOUNT_BYTES("keelfs_mount_bytes", "Bytes read and written by applications", "kind"),
     MOUNT_FETCHED(
             "keelfs_mount_fetched_bytes",
             "Bytes read from storage nodes: on this host, in its rack, and other",
@@ -137,7 +136,7 @@ public enum Metric {
     MOUNT_DIRTY("keelfs_mount_dirty_bytes", "Dirty bytes that wait for write-back"),
     QUORUM_ROUND(
             "keelfs_quorum_round_seconds",
-            "Latency until a quorum of storage nodes has answered: seal, write, read",
+            "Latency until a quorum of storage nodes has replied: seal, write, read",
             "kind");
 
     private final String id;

@@ -175,7 +175,7 @@ public final class Xattrs {
                 require(
                         name.length() > namespace.prefix.length,
                         Errno.EINVAL,
-                        "the attribute's name ends behind its prefix");
+                        "the attribute's name ends after its prefix");
                 return namespace;
             }
         }

@@ -199,7 +199,7 @@ public record ClusterHealth(StatusReply status) {
                                             "sectors of 4 KiB have"),
                                     status.getNodesList().stream().allMatch(NodeStatus::getAlive)
                                             ? ""
-                                            : " on the nodes that answer");
+                                            : " on the nodes that respond");
             all.add(new Concern("lost-sectors", text, Duration.ZERO));
         }
         if (status.getNonVotingChunks() > 0) {
@@ -315,7 +315,7 @@ public record ClusterHealth(StatusReply status) {
             } else if (member.getSyncMs() >= MEMBER_SLOW_MS) {
                 String how =
                         member.getSyncMs() >= StallWatch.STALL_MS
-                                ? "has not answered for "
+                                ? "has not responded for "
                                         + Units.time(Duration.ofMillis(member.getSyncMs()))
                                 : "is slow, with %,d ms for an fsync".formatted(member.getSyncMs());
                 String text =
@@ -384,7 +384,7 @@ public record ClusterHealth(StatusReply status) {
                             Duration.ofMinutes(1)));
         } else if (node.getDiskStalledMs() > 0) {
             String text =
-                    "the disk of %s has not answered for %s: check or replace it"
+                    "the disk of %s has not responded for %s: check or replace it"
                             .formatted(name, Units.time(Duration.ofMillis(node.getSilentMs())));
             all.add(new Concern("silent:" + node.getNode(), text, Duration.ofMinutes(1)));
         } else if (node.getState() == NodeState.SILENT

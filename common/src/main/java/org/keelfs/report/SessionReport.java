@@ -64,7 +64,7 @@ public final class SessionReport {
             alerts.add(
                     new Concern(
                             "leases",
-                            "leases are recalled for lack of room, so mounts cache less: the limit is %,d; %s"
+                            "leases are recalled for lack of capacity, so mounts cache less: the limit is %,d; %s"
                                     .formatted(
                                             status.getLeaseLimit(),
                                             status.getLeaseLimit() < 1_000_000

@@ -76,7 +76,7 @@ final class ChannelFailures {
         }
         return switch (root) {
             case ClosedChannelException _ -> CLOSED;
-            case ConnectTimeoutException _ -> "no answer to an attempt to connect";
+            case ConnectTimeoutException _ -> "no response to an attempt to connect";
             case NoRouteToHostException _ -> "no route to host";
             case ConnectException e when isUnreachable(e) -> "network is unreachable";
             case ConnectException _ -> "connection refused";

@@ -141,7 +141,7 @@ final class IncomingCall implements RpcRequest {
         FairBudget replies = link.budgets().replies();
         if (bytes > 0 && !replies.take(link.subject(), bytes)) {
             EncodedFrame.releaseAll(pieces);
-            link.close("the peer does not read its answers");
+            link.close("the peer does not read its replies");
             link.abandon(this);
             return;
         }
@@ -156,12 +156,12 @@ final class IncomingCall implements RpcRequest {
         try {
             frame = EncodedFrame.of(link.allocator(), header, reply, pieces);
         } catch (RpcException e) {
-            LOG.error("the answer to {} of {} cannot be sent: {}", method, link, e.getMessage());
+            LOG.error("the reply to {} of {} cannot be sent: {}", method, link, e.getMessage());
             frame = failure(e.status(), e.getMessage());
         } catch (OutOfMemoryError e) {
             // Direct memory is exhausted while peers hold it. The server's own state is intact.
             giveBack.run();
-            link.close("there is no memory for an answer");
+            link.close("there is no memory for a reply");
             link.abandon(this);
             return;
         }
@@ -200,7 +200,7 @@ final class IncomingCall implements RpcRequest {
 
     private boolean takeAnswer() {
         if (!answered.compareAndSet(false, true)) {
-            LOG.error("a second answer to {} of {}: dropped", method, link);
+            LOG.error("a second reply to {} of {}: dropped", method, link);
             return false;
         }
         payload.release();

@@ -462,7 +462,7 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
     private void refuse(long id, RpcStatus status, String text) {
         letOthersRead();
         if (ready.size() > UNREAD_FACTOR * config.incomingCallsMax()) {
-            closeAs("sends calls and does not read the answers");
+            closeAs("sends calls and does not read the replies");
             return;
         }
         EncodedFrame frame = IncomingCall.failure(this, id, status, text);

@@ -55,7 +55,7 @@ final class MemberRoll {
     public String toString() {
         String problem =
                 lacksMajority()
-                        ? "no majority of the metadata servers answers"
+                        ? "no majority of the metadata servers responds"
                         : "no metadata server leads";
         var line = new StringBuilder(limit == null ? problem : limit);
         if (!answering.isEmpty()) {

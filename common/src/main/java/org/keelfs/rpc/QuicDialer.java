@@ -63,7 +63,7 @@ final class QuicDialer extends ChannelOutboundHandlerAdapter {
 
     private void start(EpollDatagramChannel socket) {
         transport.awaitAtEnd(socket);
-        handshake.begin(socket, "no answer by QUIC: " + advice());
+        handshake.begin(socket, "no response by QUIC: " + advice());
         var udp = new QuicSocket(socket, transport.allocator(), this::onSocketBroken);
         socket.pipeline()
                 .addFirst(

@@ -29,7 +29,7 @@ final class Revocations {
             return null;
         }
         return identity.role() == Role.PERSON
-                ? REASON + ": the user is disabled or removed, or her password was reset or changed"
+                ? REASON + ": the user is disabled or removed, or the password was reset or changed"
                 : REASON;
     }
 

@@ -147,7 +147,9 @@ final class RpcCall {
         } else {
             fail(
                     RpcStatus.DEADLINE,
-                    link == null && connectFailure != null ? connectFailure : "no answer in time");
+                    link == null && connectFailure != null
+                            ? connectFailure
+                            : "no response in time");
         }
     }
 

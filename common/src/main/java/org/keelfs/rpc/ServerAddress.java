@@ -19,7 +19,7 @@ final class ServerAddress {
     /** Maximum backoff between connection attempts. */
     private static final int BACKOFF_MS = 100;
 
-    /** A server that does not answer within this time counts as failed. */
+    /** A server that does not respond within this time counts as failed. */
     private static final long ANSWER_MS = 5_000;
 
     final String host;

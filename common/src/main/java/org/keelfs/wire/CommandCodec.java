@@ -353,7 +353,7 @@ public final class CommandCodec {
         try {
             return CommandResult.parseFrom(recorded);
         } catch (InvalidProtocolBufferException damaged) {
-            throw new IllegalStateException("a recorded answer is damaged", damaged);
+            throw new IllegalStateException("a recorded reply is damaged", damaged);
         }
     }
 

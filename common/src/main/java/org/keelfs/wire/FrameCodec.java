@@ -76,7 +76,7 @@ public final class FrameCodec {
             }
             stream.flush();
         } catch (IOException e) {
-            throw new IllegalStateException("a frame did not fit the room made for it", e);
+            throw new IllegalStateException("a frame did not fit the space reserved for it", e);
         }
     }
 

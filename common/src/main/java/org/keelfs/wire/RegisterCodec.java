@@ -327,7 +327,7 @@ public final class RegisterCodec {
             case UNSEALED -> new RegisterReply.Unsealed(result.getUnsealed());
             case REFUSED -> new RegisterReply.Refused(reason(result.getRefused()));
             case CAPABILITY_REFUSED, RESULT_NOT_SET ->
-                    throw new GarbledFrameException("an answer without content");
+                    throw new GarbledFrameException("a reply without content");
         };
     }
 

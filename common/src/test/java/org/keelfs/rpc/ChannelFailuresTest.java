@@ -28,7 +28,7 @@ final class ChannelFailuresTest {
                         "connect(..) failed with error(-101): Network is unreachable"));
         assertDescribed("no route to host", new NoRouteToHostException());
         assertDescribed(
-                "no answer to an attempt to connect",
+                "no response to an attempt to connect",
                 new ConnectTimeoutException("connection timed out after 5000 ms"));
     }
 

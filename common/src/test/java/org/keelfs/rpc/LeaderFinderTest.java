@@ -235,7 +235,7 @@ class LeaderFinderTest {
         RpcException failure = failureOf(call(finder(a)));
         assertEquals(RpcStatus.NOT_LEADER, failure.status());
         assertEquals(
-                "no majority of the metadata servers answers; answering: b (%s); not answering: a (%s), c (%s)"
+                "no majority of the metadata servers responds; answering: b (%s); not answering: a (%s), c (%s)"
                         .formatted(b.address(), a.address(), c.address()),
                 failure.getMessage());
     }

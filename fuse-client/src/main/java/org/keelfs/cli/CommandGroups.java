@@ -16,7 +16,8 @@ final class CommandGroups {
                     new TaskGroup("Mount and export", "mount umount sync job nfs block"),
                     new TaskGroup("Use files without a mount", "put get ls batch export import"),
                     new TaskGroup("Log in", "login logout whoami"),
-                    new TaskGroup("Manage users and rights", "user group role host access audit"),
+                    new TaskGroup(
+                            "Manage users and permissions", "user group role host access audit"),
                     new TaskGroup(
                             "Keep and restore old versions", "snapshot versions restore watch"),
                     new TaskGroup("Limit and save space", "du quota pack layout"),
@@ -36,7 +37,7 @@ final class CommandGroups {
             4   no such file, directory or volume
             5   refused: wrong password or certificate, no permission
             6   in use: port, mount point, store, name or node
-            7   the servers do not answer
+            7   the servers do not respond
             8   the cluster is not healthy, or doctor, fsck or audit verify has a finding
           130   stopped by Ctrl-C
         """;

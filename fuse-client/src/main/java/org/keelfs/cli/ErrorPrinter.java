@@ -92,7 +92,7 @@ final class ErrorPrinter {
             case EROFS -> "you may only read this volume";
             case ENODEV -> "the volume was removed";
             case ENOSPC -> "no space left on the storage nodes";
-            case EIO -> "the servers or storage nodes do not answer, or data is damaged";
+            case EIO -> "the servers or storage nodes do not respond, or data is damaged";
             default -> errno.name();
         };
     }

@@ -143,14 +143,14 @@ final class MetadataLink implements AutoCloseable {
                 report();
             }
             if (unresponsive && node != 0) {
-                LOG.info("metadata server {} answers again", server.address());
+                LOG.info("metadata server {} responds again", server.address());
                 unresponsive = false;
             }
         } catch (RpcException e) {
             if (!unresponsive
                     && (node != 0 || isFault(e.status(), System.nanoTime() - startedAtNs))) {
                 LOG.warn(
-                        "metadata server {} does not answer: {}; trying again",
+                        "metadata server {} does not respond: {}; trying again",
                         server.address(),
                         e.getMessage());
                 unresponsive = true;

@@ -263,7 +263,7 @@ public final class RunningNode implements AutoCloseable {
         if (stalledMs > 0) {
             limited.say(
                     "stalled",
-                    "The disk of %s has not answered for %d s"
+                    "The disk of %s has not responded for %d s"
                             .formatted(config.dataDir(), stalledMs / 1_000));
         }
         RpcStatistics traffic = transport.statistics();

@@ -50,7 +50,7 @@ public final class FsckCommand implements Callable<Integer> {
     @Option(
             names = "--from-one-replica",
             description = {
-                "Also open chunks that have lost most of their replicas for good, from what is left.",
+                "Also open chunks that have lost most of their replicas permanently, from what is left.",
                 "That includes stores that are older copies.",
                 "With --deep: where the bytes of all replicas differ, take those of one.",
                 "The last writes to these files may be lost. Only with --repair."
@@ -166,7 +166,7 @@ public final class FsckCommand implements Callable<Integer> {
                         ? ""
                         : "; "
                                 + Plural.of(reply.getUnchecked(), "chunk")
-                                + " could not be checked (being written, damaged, or on a node that does not answer)";
+                                + " could not be checked (being written, damaged, or on a node that does not respond)";
         if (reply.getLeft() > 0) {
             return Plural.of(reply.getLeft(), "problem is", "problems are")
                     + " left"

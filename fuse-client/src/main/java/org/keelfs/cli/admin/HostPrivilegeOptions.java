@@ -22,7 +22,8 @@ public final class HostPrivilegeOptions {
     @Option(
             names = "--role",
             paramLabel = "ROLE",
-            description = "reader, writer or root. The servers check no right of the role root.")
+            description =
+                    "reader, writer or root. The servers check no permissions for the role root.")
     @Nullable VolumeRole role;
 
     @Option(

@@ -54,7 +54,7 @@ public final class MetadataServersCommand {
             name = "remove",
             description = {
                 "Removes a metadata server from the group. Its process ends, if it runs.",
-                "Refused if no majority of the other servers answers.",
+                "Refused if no majority of the other servers responds.",
                 "It may be interrupted and run again."
             })
     static final class RemoveMember implements Callable<Integer> {

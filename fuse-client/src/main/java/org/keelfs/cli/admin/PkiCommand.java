@@ -123,7 +123,7 @@ public final class PkiCommand {
                 Role role = Role.valueOf(text.substring(equals + 1).toUpperCase(Locale.ROOT));
                 if (role == Role.PERSON) {
                     throw new CliException(
-                            ExitCode.USAGE, "a user gets her certificate by `keelfs login`");
+                            ExitCode.USAGE, "a user gets a certificate with `keelfs login`");
                 }
                 return new Certificate(name, role);
             } catch (IndexOutOfBoundsException | IllegalArgumentException e) {

@@ -107,7 +107,7 @@ public final class BlockCommand {
 
         @Option(
                 names = "--shrink",
-                description = "Allows a smaller size. The bytes behind it are lost.")
+                description = "Allows a smaller size. The bytes beyond it are lost.")
         boolean shrink;
 
         @Override

@@ -121,7 +121,7 @@ final class BlockServe implements Callable<Integer> {
             Poll.pause(Duration.ofSeconds(STUCK_SECONDS));
         } while (progress.getAsLong() != before);
         System.err.println(
-                "keelfs block serve: the servers do not answer; the writes to "
+                "keelfs block serve: the servers do not respond; the writes to "
                         + name
                         + " since the last flush may be lost");
         System.exit(ExitCode.UNSAVED);

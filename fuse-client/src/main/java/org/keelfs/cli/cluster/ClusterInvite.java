@@ -97,7 +97,7 @@ final class ClusterInvite implements Callable<Integer> {
         if (privileges.value() != null && (!client || metadata)) {
             throw new CliException(
                     ExitCode.USAGE,
-                    "--role needs --client; the host of a metadata server has all rights");
+                    "--role needs --client; the host of a metadata server has all permissions");
         }
         InstallPaths paths = InstallPaths.of(dir);
         var admin = ConfigFile.load(paths.admin(), AdminConfig.class);

@@ -232,7 +232,7 @@ final class LocalStart {
         long seconds = TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - beganNs);
         if (seconds > START_S) {
             throw new CliException(
-                    ExitCode.UNREACHABLE, "%s did not answer in %d s".formatted(what, START_S));
+                    ExitCode.UNREACHABLE, "%s did not respond in %d s".formatted(what, START_S));
         }
         if (seconds >= toldS + PROGRESS_S) {
             toldS = seconds;

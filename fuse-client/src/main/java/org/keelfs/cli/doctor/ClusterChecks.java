@@ -242,19 +242,19 @@ final class ClusterChecks implements AutoCloseable {
 
     private static Diagnostic leader(@Nullable ServerAnswer best) {
         if (best == null) {
-            return Diagnostic.skipped("leader", "no metadata server has answered");
+            return Diagnostic.skipped("leader", "no metadata server has responded");
         }
         return best.leads()
                 ? Diagnostic.ok("leader", best.view().getLeader())
                 : Diagnostic.failed(
                         "leader",
-                        "none of the metadata servers that answer is the leader",
+                        "none of the metadata servers that respond is the leader",
                         "Repeat this command, because an election takes some seconds. A majority of the servers must run and reach each other");
     }
 
     private static Diagnostic clock(@Nullable ServerAnswer server) {
         if (server == null) {
-            return Diagnostic.skipped("clock", "no metadata server has answered");
+            return Diagnostic.skipped("clock", "no metadata server has responded");
         }
         if (server.view().getServerTimeMs() == 0) {
             return Diagnostic.skipped("clock", "the metadata server is too old to tell its time");
@@ -349,7 +349,7 @@ final class ClusterChecks implements AutoCloseable {
 
     private static Diagnostic reached(String check, String address, @Nullable Throwable failure) {
         if (failure == null) {
-            return Diagnostic.ok(check, address + " answers over TLS");
+            return Diagnostic.ok(check, address + " responds over TLS");
         }
         String reason = reason(failure);
         // The name of the call, which precedes the address, would only confuse the reader.

@@ -37,7 +37,7 @@ final class TimedProbe<T> {
             return onFailure.apply(e.getCause() == null ? e : e.getCause());
         } catch (TimeoutException _) {
             return onFailure.apply(
-                    new TimeoutException("no answer within " + TIMEOUT_MS / 1_000 + " s"));
+                    new TimeoutException("no response within " + TIMEOUT_MS / 1_000 + " s"));
         }
     }
 }

@@ -39,7 +39,7 @@ public final class AccessCommand {
     private static boolean isWrite(String right) {
         if (!right.equals("read") && !right.equals("write")) {
             throw new CliException(
-                    ExitCode.USAGE, "the right is read or write, not " + Printable.of(right));
+                    ExitCode.USAGE, "the permission is read or write, not " + Printable.of(right));
         }
         return right.equals("write");
     }
@@ -105,7 +105,7 @@ public final class AccessCommand {
         @Parameters(
                 index = "2",
                 paramLabel = "read|write",
-                description = "The right; write includes read.")
+                description = "The permission; write includes read.")
         String right = "";
 
         @Override
@@ -130,7 +130,7 @@ public final class AccessCommand {
                 index = "2",
                 arity = "0..1",
                 paramLabel = "read|write",
-                description = "write leaves the right to read; default: both go.")
+                description = "Revoking write keeps read permission; default: revoke both.")
         String right = "read";
 
         @Override

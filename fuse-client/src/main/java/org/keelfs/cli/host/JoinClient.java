@@ -117,7 +117,7 @@ public final class JoinClient {
                 }
                 outcomes.add(name + " is no member");
             } catch (IOException e) {
-                outcomes.add(name + " does not answer: " + e.getMessage());
+                outcomes.add(name + " does not respond: " + e.getMessage());
             }
         }
         throw new CliException(ExitCode.UNREACHABLE, String.join("; ", outcomes));
@@ -137,7 +137,7 @@ public final class JoinClient {
                 return connection.authority();
             } catch (IOException e) {
                 String name = Endpoints.of(server.getHostString(), server.getPort());
-                outcomes.add(name + " does not answer: " + e.getMessage());
+                outcomes.add(name + " does not respond: " + e.getMessage());
             }
         }
         throw new CliException(ExitCode.UNREACHABLE, String.join("; ", outcomes));
@@ -175,7 +175,7 @@ public final class JoinClient {
             } catch (SSLHandshakeException e) {
                 outcomes.put(server, name + ": " + e.getMessage());
             } catch (IOException e) {
-                outcomes.put(server, name + " does not answer: " + e.getMessage());
+                outcomes.put(server, name + " does not respond: " + e.getMessage());
                 servers.addLast(server);
             }
         }

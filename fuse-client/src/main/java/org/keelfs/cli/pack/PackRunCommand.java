@@ -88,7 +88,7 @@ final class PackRunCommand implements Callable<Integer> {
         if (given != null && summary.refusedFiles() > 0) {
             throw new CliException(
                     ExitCode.REFUSED,
-                    "packing needs the right to write a file, and only the role root packs clones"
+                    "packing needs permission to write a file, and only the role root packs clones"
                             + " and append-only files; shared block devices are never packed");
         }
         return ExitCode.OK;

@@ -255,7 +255,7 @@ public final class AdminConnection implements AutoCloseable {
         var reply = callOrThrow(Rpcs.CHANGE_PEOPLE, request.build());
         if (reply.getEndedSessions() > 0) {
             System.err.printf(
-                    "%s lost a right and ended; unsent changes are lost%n",
+                    "%s lost a permission and ended; unsynced changes are lost%n",
                     Plural.of(reply.getEndedSessions(), "session has", "sessions have"));
         }
         return reply;

@@ -102,7 +102,7 @@ public final class WatchCommand implements Callable<Integer> {
                     throw e;
                 }
                 if (!warned) {
-                    System.err.println("keelfs watch: the servers do not answer; trying on");
+                    System.err.println("keelfs watch: the servers do not respond; trying on");
                 }
                 warned = true;
             }

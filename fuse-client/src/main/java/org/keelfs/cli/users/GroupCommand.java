@@ -71,7 +71,7 @@ public final class GroupCommand {
     @Command(
             name = "join",
             description =
-                    "Puts a user into a group. The change counts from her next mount or command.")
+                    "Puts a user into a group. The change takes effect at the user's next mount or command.")
     static final class Join extends UserChangeCommand {
         @Parameters(index = "0", paramLabel = "GROUP", description = "Name of the group.")
         String group = "";

@@ -16,7 +16,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "host",
         footer = "%nExample: keelfs host set web1-client1 --role reader --uids 1000-1999",
-        description = "Shows and limits the rights of the hosts that mount.",
+        description = "Shows and restricts the permissions of the hosts that mount.",
         subcommands = {HostCommand.ListAll.class, HostCommand.SetPrivileges.class})
 public final class HostCommand {
     @Command(name = "list", description = "Lists the hosts with their roles and ids.")
@@ -35,7 +35,7 @@ public final class HostCommand {
     @Command(
             name = "set",
             description = {
-                "Sets the role and the ids of a host. New rights take effect at the next mount.",
+                "Sets the role and the ids of a host. New permissions take effect at the next mount.",
                 UserChangeCommand.LOSS
             })
     static final class SetPrivileges extends UserChangeCommand {

@@ -24,7 +24,7 @@ public final class RoleCommand {
     @Command(
             name = "grant",
             description = {
-                "Sets a role. New rights take effect at the next mount or command.",
+                "Sets a role. New permissions take effect at the next mount or command.",
                 UserChangeCommand.LOSS
             })
     static final class Grant extends UserChangeCommand {
@@ -48,7 +48,7 @@ public final class RoleCommand {
     @Command(
             name = "revoke",
             description = {
-                "Takes a role away. A user keeps the roles of her groups.",
+                "Takes a role away. A user keeps the roles of their groups.",
                 UserChangeCommand.LOSS
             })
     static final class Revoke extends UserChangeCommand {

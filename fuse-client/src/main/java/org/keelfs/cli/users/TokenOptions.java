@@ -29,7 +29,7 @@ final class TokenOptions {
     @Option(
             names = "--volume",
             paramLabel = "VOLUME",
-            description = "Puts the key of this volume into her wallet; may be repeated.")
+            description = "Puts the key of this volume into the user's wallet; may be repeated.")
     List<String> volumes = new ArrayList<>();
 
     @Option(

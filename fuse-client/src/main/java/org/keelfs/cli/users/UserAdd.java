@@ -16,7 +16,7 @@ import picocli.CommandLine.Parameters;
         name = "add",
         footer = "%nExample: keelfs user add alice --volume main",
         description =
-                "Adds a user with a primary group of her name, and prints the token for her first login.")
+                "Adds a user with a primary group of the same name, and prints the token for the first login.")
 final class UserAdd implements Callable<Integer> {
     @Mixin TokenOptions token = new TokenOptions();
 
@@ -27,7 +27,7 @@ final class UserAdd implements Callable<Integer> {
             names = "--uid",
             paramLabel = "UID",
             description =
-                    "Also the gid of her primary group; default: the next unused id from 70000.")
+                    "Also the gid of the primary group; default: the next unused id from 70000.")
     @Nullable String uid;
 
     @Option(

@@ -17,7 +17,7 @@ abstract class UserChangeCommand implements Callable<Integer> {
 
     /** Help text for commands that revoke a permission. */
     static final String LOSS =
-            "Mounts that lose a right are evicted, and lose their unsent changes.";
+            "Mounts that lose a permission are evicted, and lose their unsynced changes.";
 
     static ChangePeopleRequest.Builder of(PeopleAction action, String name) {
         return ChangePeopleRequest.newBuilder().setAction(action).setName(name);

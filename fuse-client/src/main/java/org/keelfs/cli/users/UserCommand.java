@@ -57,7 +57,9 @@ public final class UserCommand {
         }
     }
 
-    @Command(name = "enable", description = "Lets a disabled user log in again, with her password.")
+    @Command(
+            name = "enable",
+            description = "Lets a disabled user log in again, with the same password.")
     static final class Enable extends UserChangeCommand {
         @Parameters(index = "0", paramLabel = "USER", description = "Name of the user.")
         String name = "";
@@ -71,7 +73,7 @@ public final class UserCommand {
     @Command(
             name = "remove",
             description = {
-                "Removes a user with her roles and keys. Her files stay, and her uid is not used again.",
+                "Removes a user with their roles and keys. Their files stay, and the uid is not used again.",
                 UserChangeCommand.LOSS
             })
     static final class Remove extends UserChangeCommand {

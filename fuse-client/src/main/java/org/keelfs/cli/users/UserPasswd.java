@@ -24,7 +24,7 @@ import picocli.CommandLine.Parameters;
         name = "passwd",
         description = {
             "Changes your own password, and prints a new recovery code. The logins of your other devices end. Unmount first: a mount can lose unsaved changes.",
-            "With USER, an administrator resets her password and prints a new token. Her logins end, and her wallet is lost: name her volumes with --volume. Her private volumes need her recovery code. A disabled user stays disabled."
+            "With USER, an administrator resets that user's password and prints a new token. The user's logins end and the wallet is lost, so name the volumes with --volume. Private volumes need the recovery code. A disabled user stays disabled."
         })
 final class UserPasswd implements Callable<Integer> {
     @Mixin TokenOptions token = new TokenOptions();
@@ -32,7 +32,7 @@ final class UserPasswd implements Callable<Integer> {
     @Parameters(
             arity = "0..1",
             paramLabel = "USER",
-            description = "The user who has lost her password or a device.")
+            description = "The user who has lost the password or a device.")
     @Nullable String name;
 
     @Option(

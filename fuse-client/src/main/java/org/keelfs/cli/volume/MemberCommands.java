@@ -33,7 +33,7 @@ final class MemberCommands {
             name = "revoke",
             description = {
                 "Takes a private volume back from a member. Her mounts end.",
-                "She cannot read contents that are written after this command has returned, even with all disks. Names stay readable to her."
+                "The user cannot read contents that are written after this command has returned, even with all disks, but can still read names."
             })
     static final class RevokeMember implements Callable<Integer> {
         @Parameters(index = "0", paramLabel = "VOLUME", description = VOLUME)
@@ -58,7 +58,7 @@ final class MemberCommands {
                     volume.awaitMounts();
                     throw new CliException(
                             ExitCode.NOT_FOUND,
-                            "%s is not a member of '%s'; if she was one and you did not revoke her, run `keelfs volume rekey %2$s`"
+                            "%s is not a member of '%s'; if the user was one and you did not revoke that, run `keelfs volume rekey %2$s`"
                                     .formatted(Printable.of(user), name));
                 }
                 volume.commit(change);

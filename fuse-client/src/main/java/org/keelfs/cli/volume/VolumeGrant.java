@@ -24,9 +24,9 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "grant",
         description = {
-            "Gives a user the key of a volume, and prints the token for her `keelfs volume accept`.",
+            "Gives a user the key of a volume, and prints the token for `keelfs volume accept`.",
             "An earlier token for this user and volume ends.",
-            "The owner of a private volume runs this with her login; the role is writer unless she gives one, and a member keeps her token. A member can grant to an owner who has lost her key."
+            "The owner of a private volume runs this while logged in; the default role is then writer, and an existing member keeps the same token. A member can grant to an owner who has lost the key."
         })
 final class VolumeGrant implements Callable<Integer> {
     @Mixin AdminOptions admin = new AdminOptions();
@@ -40,7 +40,7 @@ final class VolumeGrant implements Callable<Integer> {
     @Option(
             names = "--role",
             paramLabel = "ROLE",
-            description = "Also gives her this role: reader, writer or root.")
+            description = "Also gives the user this role: reader, writer or root.")
     @Nullable VolumeRole role;
 
     @Option(names = "--password-file", paramLabel = "FILE", description = KeyGrant.PASSWORD_FILE)
@@ -92,7 +92,7 @@ final class VolumeGrant implements Callable<Integer> {
                 secret = change.grant(user, role == null ? null : PrivilegesCodec.encode(role));
                 shared.commit(change);
                 System.err.printf(
-                        "Modes and ACLs count too: `keelfs access grant / %s read|write --volume %s` opens all files to her.%n",
+                        "Modes and ACLs count too: `keelfs access grant / %s read|write --volume %s` opens all files to this user.%n",
                         user, volume);
             } else if (shared.isOwner(present)) {
                 throw new CliException(

@@ -32,7 +32,7 @@ import picocli.CommandLine.Parameters;
         name = "remove",
         description = {
             "Removes a volume with all its files and snapshots, for ever. Asks for the volume's name first.",
-            "An administrator removes any volume, and a user her own private ones. The server frees the space in steps, also after Ctrl-C."
+            "An administrator removes any volume, and users their own private ones. The server frees the space in steps, also after Ctrl-C."
         })
 final class VolumeRemove implements Callable<Integer> {
     /** The interval at which the progress is polled. */
@@ -49,7 +49,7 @@ final class VolumeRemove implements Callable<Integer> {
     @Option(
             names = "--force",
             description =
-                    "Remove the volume although it is mounted. Its mounts then answer ENODEV.")
+                    "Remove the volume although it is mounted. Its mounts then return ENODEV.")
     boolean force;
 
     @Override

@@ -87,7 +87,7 @@ public final class WaitReasons {
             return "storage nodes: " + unresponsive;
         }
         if (others == null) {
-            return "the metadata server at " + serverAddress.get() + ", which does not answer";
+            return "the metadata server at " + serverAddress.get() + ", which does not respond";
         }
         return Stream.of(
                         others.getBlockersList().stream()

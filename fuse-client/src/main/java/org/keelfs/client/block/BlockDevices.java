@@ -99,7 +99,7 @@ public final class BlockDevices {
         } else if (!mayShrink) {
             throw new FsException(
                     Errno.EINVAL,
-                    name + " would lose the bytes behind its new end; add --shrink to allow that");
+                    name + " would lose the bytes beyond its new end; add --shrink to allow that");
         } else if (device.isSharedDevice()) {
             throw new FsException(
                     Errno.EINVAL,

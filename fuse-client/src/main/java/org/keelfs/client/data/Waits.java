@@ -33,7 +33,7 @@ final class Waits {
             Thread.currentThread().interrupt();
             throw new FsException(Errno.EINTR, "interrupted: " + what);
         } catch (TimeoutException e) {
-            throw new FsException(Errno.EIO, "no answer in time: " + what);
+            throw new FsException(Errno.EIO, "no response in time: " + what);
         } catch (ExecutionException e) {
             throw failure(e, what);
         }

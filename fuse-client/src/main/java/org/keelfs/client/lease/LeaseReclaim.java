@@ -111,7 +111,7 @@ final class LeaseReclaim {
         }
         ReclaimLeasesReply reply = server.ask(Rpcs.RECLAIM_LEASES, request.build());
         if (reply != null && reply.getGenerationsCount() != leases.size()) {
-            throw new FsException(Errno.EIO, "the metadata server did not answer for each lease");
+            throw new FsException(Errno.EIO, "the metadata server did not respond for each lease");
         }
         return reply;
     }

@@ -420,7 +420,7 @@ public final class MetadataSession implements AutoCloseable {
                 return;
             }
             if (!isRefused()) {
-                LOG.warn("Session {} is gone: caches are dropped, unsent bytes are lost", id);
+                LOG.warn("Session {} is gone: caches are dropped, unsynced bytes are lost", id);
             }
             term.end();
             listener.onSessionLost();
@@ -615,7 +615,7 @@ public final class MetadataSession implements AutoCloseable {
             }
             request.reply(LockNoticeReply.getDefaultInstance());
         } else {
-            request.fail(RpcStatus.REFUSED, "a mount does not answer " + method);
+            request.fail(RpcStatus.REFUSED, "a mount does not handle " + method);
         }
     }
 

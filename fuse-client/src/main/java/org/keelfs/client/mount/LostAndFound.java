@@ -119,7 +119,7 @@ final class LostAndFound {
             LockSupport.parkNanos(POLL.toNanos());
         }
         if (lost.heldBytes() > 0) {
-            LOG.error("{} unsent bytes have not reached lost+found", lost.heldBytes());
+            LOG.error("{} unsynced bytes have not reached lost+found", lost.heldBytes());
         }
         thread.interrupt();
     }
@@ -148,7 +148,7 @@ final class LostAndFound {
         String path = stack.path(file.inode());
         try {
             LOG.warn(
-                    "The unsent bytes of {} are kept in {}",
+                    "The unsynced bytes of {} are kept in {}",
                     Printable.of(path),
                     Printable.of(keep(file, path)));
         } catch (FsException e) {
@@ -161,7 +161,7 @@ final class LostAndFound {
                 return false;
             }
             LOG.error(
-                    "The unsent bytes of {} cannot be kept: {}",
+                    "The unsynced bytes of {} cannot be kept: {}",
                     Printable.of(path),
                     e.getMessage());
         }

@@ -129,7 +129,7 @@ public record MountConfig(
         @Setting(
                         doc =
                                 "Metadata operations wait for the server's log, instead of being"
-                                        + " answered locally under a lease or a directory delegation",
+                                        + " handled locally under a lease or a directory delegation",
                         value = "false")
                 boolean syncNamespace,
         @Setting(doc = "close(2) stores a written file, and reports its error", value = "false")

@@ -150,7 +150,7 @@ final class StripeReader {
                                 places.row().id(),
                                 k,
                                 attempt == Attempt.SILENT
-                                        ? "no answer from"
+                                        ? "no response from"
                                         : "damaged or missing at",
                                 nodes);
         io.warn(why);

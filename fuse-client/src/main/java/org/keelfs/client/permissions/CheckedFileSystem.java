@@ -179,7 +179,7 @@ public final class CheckedFileSystem extends ForwardingFileSystem {
                         || permissions.isOwner(admitted, inode)
                         || permissions.allows(admitted, inode, Modes.READ | Modes.WRITE),
                 Errno.EPERM,
-                "a link to another user's file needs the rights to read and write it");
+                "a link to another user's file needs permission to read and write it");
         return inner.link(admitted, inode, newParent, newName);
     }
 

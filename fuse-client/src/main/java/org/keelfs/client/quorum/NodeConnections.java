@@ -237,8 +237,8 @@ public final class NodeConnections implements AutoCloseable {
     /** Why a round has found no majority. */
     String whyNoMajority(List<NodeId> unresponsive) {
         return unresponsive.isEmpty()
-                ? "the nodes answer, but too few have a usable replica"
-                : "no answer from " + describe(unresponsive);
+                ? "the nodes respond, but too few have a usable replica"
+                : "no response from " + describe(unresponsive);
     }
 
     String degraded() {

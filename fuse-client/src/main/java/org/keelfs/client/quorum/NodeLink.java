@@ -590,7 +590,7 @@ final class NodeLink {
                         + " at "
                         + address()
                         + ": "
-                        + (cause == null ? "no answer" : cause.getMessage());
+                        + (cause == null ? "no response" : cause.getMessage());
         for (Queued operation : frame.operations) {
             operation.sink.onFailure(node, operation.request, why);
         }

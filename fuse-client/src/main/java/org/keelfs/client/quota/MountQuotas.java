@@ -333,7 +333,7 @@ public final class MountQuotas {
         if (reply.getErrno() != 0) {
             throw new FsException(Errno.of(reply.getErrno()));
         }
-        FsException.require(reply.hasBelow(), Errno.EACCES, "no right to read the directory");
+        FsException.require(reply.hasBelow(), Errno.EACCES, "no permission to read the directory");
         return QuotaCodec.decode(reply.getBelow());
     }
 

@@ -237,7 +237,7 @@ final class LostChanges implements ReplayTarget {
         boolean wasOwned = isOwnedFile(inode);
         parts.leases().onBroken(inode);
         if (recalls.onBroken(inode, whole)) {
-            onConflict(inode, "its unsent contents are not written");
+            onConflict(inode, "its unsynced contents are not written");
             onDataLost(inode);
         }
         FileState state = parts.states().ifPresent(inode);

@@ -77,7 +77,7 @@ public final class LostFiles {
         NavigableMap<Long, byte[]> sectors =
                 data.copyDirty(inode, whole ? 0 : from, sectorsMax + 1);
         if (sectors.size() > sectorsMax) {
-            LOG.error("{}: no space to keep its unsent bytes for lost+found", inode);
+            LOG.error("{}: no space to keep its unsynced bytes for lost+found", inode);
             return;
         }
         sectors.tailMap(size, true).clear();

@@ -34,12 +34,12 @@ public final class FailureLog {
     /** Returns the errno with which to reply to a failed operation. */
     public Errno errno(Object operation, Throwable failure) {
         if (!(failure instanceof FsException e)) {
-            LOG.error("{} failed unexpectedly; answered EIO", operation, failure);
+            LOG.error("{} failed unexpectedly; returned EIO", operation, failure);
             return Errno.EIO;
         }
         LOG.debug("{}: {}", operation, e.getMessage());
         if (e.errno() == Errno.EIO) {
-            log.say(Errno.EIO, "%s answered EIO: %s".formatted(operation, e.getMessage()));
+            log.say(Errno.EIO, "%s returned EIO: %s".formatted(operation, e.getMessage()));
         }
         return e.errno();
     }

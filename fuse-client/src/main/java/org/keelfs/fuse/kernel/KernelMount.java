@@ -147,7 +147,7 @@ public final class KernelMount extends MountLife {
         ByteBuffer body = x.bytesAt(0, x.bodyLength()).order(x.reply().order());
         Negotiation result = Negotiation.answer(body, 0, x.reply(), Exchange.BODY_AT, options);
         if (!x.replyOk(org.keelfs.fuse.kernel.protocol.FuseStructs.InitOut.SIZE)) {
-            throw new MountException("the kernel refused the answer to INIT");
+            throw new MountException("the kernel refused the reply to INIT");
         }
         return result;
     }

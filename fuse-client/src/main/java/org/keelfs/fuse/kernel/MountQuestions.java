@@ -33,7 +33,7 @@ public final class MountQuestions {
         if (bytes < 0) {
             throw new FsException(
                     Errno.of(Libc.errno()),
-                    "%s does not answer: %s".formatted(mountPoint, Libc.error()));
+                    "%s does not respond: %s".formatted(mountPoint, Libc.error()));
         }
         var text = new byte[(int) bytes];
         answer.bytes().get(0, text);

@@ -94,7 +94,7 @@ final class Serving {
             try {
                 move(x);
             } catch (Throwable e) {
-                LOG.error("{} could not move to a thread of its own; answered ENOMEM", x, e);
+                LOG.error("{} could not move to a thread of its own; returned ENOMEM", x, e);
                 x.replyError(Errno.ENOMEM);
             }
         }
@@ -248,7 +248,7 @@ final class Serving {
         try {
             serveWaiting(x.withReply(pooled != null ? pooled : spareReply(x)));
         } catch (OutOfMemoryError e) {
-            LOG.error("no memory for the reply to {}; answered EINTR", x, e);
+            LOG.error("no memory for the reply to {}; returned EINTR", x, e);
             x.abandonment().run();
         } finally {
             if (pooled != null) {

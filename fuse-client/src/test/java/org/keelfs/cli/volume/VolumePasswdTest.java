@@ -102,7 +102,7 @@ final class VolumePasswdTest {
                                     old.toBuilder().setKeyring(request.getNewKeyring()).build());
                 }
                 if (losesCalls || losesAnswers) {
-                    call.fail(RpcStatus.DEADLINE, "no answer");
+                    call.fail(RpcStatus.DEADLINE, "no response");
                 } else {
                     call.reply(VolumeChangeReply.getDefaultInstance());
                 }

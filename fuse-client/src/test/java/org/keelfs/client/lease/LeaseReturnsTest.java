@@ -36,7 +36,7 @@ import org.keelfs.wire.proto.MetadataProto;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseReply;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseRequest;
 
-/** A lease that goes back while the server does not answer, or that is lost meanwhile. */
+/** A lease that goes back while the server does not respond, or that is lost meanwhile. */
 @Timeout(60)
 class LeaseReturnsTest {
     private static final long TIMEOUT_MS = 100;

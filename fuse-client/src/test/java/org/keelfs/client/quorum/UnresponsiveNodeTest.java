@@ -122,9 +122,9 @@ class UnresponsiveNodeTest {
         var nodes =
                 new NodeConnections((_, _, _) -> new SilentNode(), QuorumConfig.of(1 << 20, 1_000));
         var node = new NodeId(1);
-        assertEquals("no answer from " + node, nodes.whyNoMajority(List.of(node)));
+        assertEquals("no response from " + node, nodes.whyNoMajority(List.of(node)));
         assertEquals(
-                "the nodes answer, but too few have a usable replica",
+                "the nodes respond, but too few have a usable replica",
                 nodes.whyNoMajority(List.of()));
     }
 

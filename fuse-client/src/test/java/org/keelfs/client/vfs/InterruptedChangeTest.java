@@ -44,7 +44,7 @@ import org.keelfs.wire.proto.MetadataProto.LeaseGrant;
 import org.keelfs.wire.proto.MetadataProto.LookupReply;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseReply;
 
-/** Programs that are killed while the metadata server does not answer. */
+/** Programs that are killed while the metadata server does not respond. */
 @Timeout(value = 60, unit = TimeUnit.SECONDS)
 class InterruptedChangeTest {
     private static final Name NAME = Name.of("f");

@@ -384,7 +384,7 @@ final class ChaosCluster {
 
     /** The ID of a node's present store. */
     int idOf(String node) {
-        return await("the server does not answer", _ -> true).nodes().stream()
+        return await("the server does not respond", _ -> true).nodes().stream()
                 .filter(each -> each.name().equals(node))
                 .findAny()
                 .orElseThrow(() -> new AssertionError("the server does not know " + node))

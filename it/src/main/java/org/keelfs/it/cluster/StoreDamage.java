@@ -110,7 +110,7 @@ public final class StoreDamage {
         }
     }
 
-    /** A metric that a process of the cluster shows now, or -1 if it does not answer. */
+    /** A metric that a process of the cluster shows now, or -1 if it does not respond. */
     public static double metric(Cluster cluster, String process, String name) {
         try (var client = HttpClient.newHttpClient()) {
             String port = ConfigFiles.setting(cluster.config(process), "metrics-port");

@@ -132,7 +132,7 @@ final class SetUpAgainTest {
         hosts.stop(restored);
         var unasked = hosts.run(2, "cluster", "join", token, "--metadata", "--foreground");
         assertTrue(
-                unasked.exitCode() != 0 && unasked.errors().contains("does not answer"),
+                unasked.exitCode() != 0 && unasked.errors().contains("does not respond"),
                 unasked::toString);
         hosts.start(1, "cluster", "run");
         hosts.await("the restarted server", () -> hosts.run(1, "metadata", "list").exitCode() == 0);

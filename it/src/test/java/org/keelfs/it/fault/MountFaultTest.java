@@ -147,7 +147,7 @@ final class MountFaultTest {
                 kept);
     }
 
-    /** Ctrl-C during {@code command > file}, while the metadata server does not answer. */
+    /** Ctrl-C during {@code command > file}, while the metadata server does not respond. */
     @Test
     void aKilledTruncationLeavesOneContentForAllMounts() {
         // Only a file of more than one chunk makes the mount wait for the server.

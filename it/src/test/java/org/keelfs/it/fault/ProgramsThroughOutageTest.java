@@ -21,7 +21,7 @@ import org.keelfs.it.cluster.Tags;
 final class ProgramsThroughOutageTest {
     /**
      * git, PostgreSQL and qemu-io are on the first host. SQLite is on the two others: its lost
-     * locks would cost the other programs their unsent bytes.
+     * locks would cost the other programs their unsynced bytes.
      */
     private static final String PROGRAMS =
 """

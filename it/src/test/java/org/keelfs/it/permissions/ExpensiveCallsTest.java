@@ -272,7 +272,7 @@ final class ExpensiveCallsTest {
                 CompletionException.class,
                 attacker.start(Rpcs.SUBMIT, last.setFirstSequence((1 << 20) + 1).build())::join);
         attacker.start(Rpcs.SUBMIT, last.setAcknowledgedSequence(1).build()).join();
-        assertOnlyItWaitsFor("unacknowledged answers");
+        assertOnlyItWaitsFor("unacknowledged replies");
     }
 
     @Test

@@ -13,7 +13,7 @@ import org.keelfs.config.ConfigFile;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.Tags;
 
-/** Limited mounts lose a right, and with it their sessions, while they have unsent bytes. */
+/** Limited mounts lose a right, and with it their sessions, while they have unsynced bytes. */
 @Tag(Tags.FAULTS)
 @Timeout(value = 400, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 final class LostAndFoundTest {

@@ -229,6 +229,6 @@ public final class CommandGate {
         FsException.require(
                 allowed,
                 command instanceof LinkCommand ? Errno.EPERM : Errno.EACCES,
-                "no id of the session has this right");
+                "no id of the session has this permission");
     }
 }

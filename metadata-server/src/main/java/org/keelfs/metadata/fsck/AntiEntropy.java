@@ -111,7 +111,7 @@ final class AntiEntropy implements Runnable, TableCheck.Steps {
 
     private void compareChunks(long beganNs) throws InterruptedException {
         heal(check.suspicious().check(List.copyOf(chunks)));
-        report(table -> table.onChunksCompared(chunks, beganNs), "Replicas were behind");
+        report(table -> table.onChunksCompared(chunks, beganNs), "Replicas were out of date");
     }
 
     private void compareNodes(long beganNs) throws InterruptedException {

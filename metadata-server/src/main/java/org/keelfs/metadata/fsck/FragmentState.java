@@ -13,7 +13,7 @@ import org.keelfs.wire.proto.InspectProto.ChunkFacts;
 enum FragmentState {
     GOOD("is good"),
     /** The node did not respond, but may have the fragment. */
-    SILENT("has no answer"),
+    SILENT("has no response"),
     /** The other sectors still serve reads. */
     DAMAGED("has damaged sectors"),
     MISSING("is missing"),

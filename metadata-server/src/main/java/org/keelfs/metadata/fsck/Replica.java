@@ -21,7 +21,7 @@ record Replica(NodeId node, State state, long sealed, Digest digest) {
         /** The node reports that it has lost data. */
         DAMAGED("is damaged"),
         /** The node is alive, but has not replied to this query. */
-        UNANSWERED("has not answered"),
+        UNANSWERED("has not responded"),
         /** The node sends no heartbeats. It may come back with all its data. */
         SILENT("is unreachable"),
         /** An administrator has removed the node. */

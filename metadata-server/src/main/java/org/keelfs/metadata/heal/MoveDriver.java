@@ -511,7 +511,7 @@ final class MoveDriver {
                 .thenApplyAsync(
                         reply -> {
                             if (reply.getLostSectors() > 0 && reply.getUnanswered()) {
-                                throw new FsException(Errno.EIO, "a replica has not answered");
+                                throw new FsException(Errno.EIO, "a replica has not responded");
                             }
                             lost.onSearched(row.id(), node, reply, clock.nanoTime());
                             return (long) reply.getLostSectors();

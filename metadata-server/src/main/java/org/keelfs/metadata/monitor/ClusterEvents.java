@@ -68,7 +68,7 @@ final class ClusterEvents {
                 String change =
                         earlier == null
                                 ? "has joined"
-                                : server.role().equals("silent") ? "is down" : "answers again";
+                                : server.role().equals("silent") ? "is down" : "responds again";
                 add("metadata server " + server.name() + " " + change);
             }
         }

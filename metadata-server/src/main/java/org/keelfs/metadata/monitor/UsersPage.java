@@ -102,7 +102,7 @@ final class UsersPage {
                 String host =
                         call.header("Host").replaceFirst(":[0-9]+$", "").replaceAll("[\\[\\]]", "");
                 text +=
-                        " The token for her first login is shown only now: "
+                        " The token for the first login is shown only now: "
                                 + LoginToken.of(request.getName(), reply, host, token).encoded();
             }
             call.answer(200, "text/plain; charset=utf-8", text + "\n");

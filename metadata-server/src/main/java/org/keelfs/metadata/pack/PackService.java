@@ -91,8 +91,8 @@ public record PackService(SessionGate gate, SessionService sessions, Packing pac
                     refused == Errno.ESTALE
                             ? "the file is deleted"
                             : use == Use.READ
-                                    ? "no right to read the file"
-                                    : "packing needs the right to write the file");
+                                    ? "no permission to read the file"
+                                    : "packing needs permission to write the file");
         }
         return new Layouts.Asker(
                 session.id(), session.volume(), session.subject(), session.privileges());

@@ -164,7 +164,7 @@ public final class MemberChanges implements AutoCloseable {
         } catch (IOException e) {
             if (e.getCause() instanceof ReconfigurationTimeoutException) {
                 return reply.setRefused(
-                                "the leader gets no answer from "
+                                "the leader gets no response from "
                                         + Endpoints.of(member.getHost(), member.getRaftPort()))
                         .build();
             }
@@ -191,7 +191,7 @@ public final class MemberChanges implements AutoCloseable {
         if (2 * unresponsive.size() >= rest.size()) {
             return refuse(
                     Errno.EBUSY,
-                    "without %s no majority of the metadata servers would answer. Start or remove %s first"
+                    "without %s no majority of the metadata servers would respond. Start or remove %s first"
                             .formatted(name, names(unresponsive)));
         }
         if (rest.stream().noneMatch(raft::isSelf)) {

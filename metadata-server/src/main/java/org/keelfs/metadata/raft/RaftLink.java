@@ -258,7 +258,7 @@ public final class RaftLink implements RaftServerRpc {
             }
             return answer;
         } catch (ExecutionException | RejectedExecutionException e) {
-            throw new IOException(peer.getId() + " did not answer", e);
+            throw new IOException(peer.getId() + " did not respond", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new InterruptedIOException("the call to " + peer.getId() + " was interrupted");

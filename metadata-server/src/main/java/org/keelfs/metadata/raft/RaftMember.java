@@ -513,7 +513,7 @@ public final class RaftMember implements AutoCloseable {
         try {
             reply = call.get(timeoutMs, TimeUnit.MILLISECONDS);
         } catch (TimeoutException e) {
-            throw new IOException("the group has not answered for " + timeoutMs + " ms", e);
+            throw new IOException("the group has not responded for " + timeoutMs + " ms", e);
         } catch (ExecutionException e) {
             throw new IOException(String.valueOf(e.getCause()), e);
         } catch (InterruptedException e) {

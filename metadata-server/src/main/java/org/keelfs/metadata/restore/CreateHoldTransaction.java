@@ -48,7 +48,7 @@ public record CreateHoldTransaction(long id, Set<Integer> yielded, long nowMs)
         }
         if (hold.getInexact().isEmpty() && !written.isEmpty()) {
             hold.setInexact(
-                    "a client did not answer during the backup, so its open files may have later bytes, in volume "
+                    "a client did not respond during the backup, so its open files may have later bytes, in volume "
                             + String.join(", ", written.stream().limit(NAMED_MAX).toList())
                             + (written.size() > NAMED_MAX ? " and others" : ""));
         }

@@ -299,7 +299,7 @@ public final class ResumeService {
         var id = new SessionId(request.getSession());
         var reply = EvictSessionReply.newBuilder();
         if (table.isSuspended(id)) {
-            leases.evictNow(id, "by order of " + rpc.peer().commonName());
+            leases.evictNow(id, "at the request of " + rpc.peer().commonName());
         } else if (table.isOpen(id)) {
             table.onWanted(id, context.clock().nanoTime());
             reply.setErrno(Errno.EBUSY.number())

@@ -78,7 +78,7 @@ final class SessionRowLimits {
                 && answers - own.answers
                         > ANSWERS_MAX
                                 - all.values().stream().mapToLong(each -> each.answers).sum()) {
-            throw sessions.budgets().busy(holder, "unacknowledged answers");
+            throw sessions.budgets().busy(holder, "unacknowledged replies");
         }
         own.answers = Math.max(0, answers);
         if (own.pinCommands > Math.max(CommandQueue.BATCH_COMMANDS_MAX, own.pins / RECOUNT_SHARE)) {

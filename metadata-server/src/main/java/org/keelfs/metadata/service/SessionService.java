@@ -273,7 +273,7 @@ public final class SessionService {
         for (Session old : List.copyOf(sessions.all())) {
             if (old.subject().equals(subject) && leases.table().isSuspended(old.id())) {
                 leases.evictNow(old.id(), "its certificate has too many sessions");
-                throw new RpcException(RpcStatus.BUSY, "a suspended session makes room");
+                throw new RpcException(RpcStatus.BUSY, "a suspended session frees its slot");
             }
         }
     }
@@ -290,8 +290,8 @@ public final class SessionService {
         if (present == null || !present.includes(session.privileges())) {
             // The permissions changed after the session's row was written, and the scan for
             // sessions that lost permissions may already have finished.
-            leases.evictNow(id, "it has lost a right");
-            rpc.fail(RpcStatus.BUSY, "the rights have just changed");
+            leases.evictNow(id, "it has lost a permission");
+            rpc.fail(RpcStatus.BUSY, "the permissions have just changed");
             return;
         }
         attach(session, rpc.peer());

@@ -400,7 +400,7 @@ public final class SnapshotMaker {
                                 Errno.EBUSY,
                                 "no snapshot was made: "
                                         + mount
-                                        + " may write, and does not answer. The session of a dead mount ends after some minutes");
+                                        + " may write, and does not respond. The session of a dead mount ends after some minutes");
                         return false;
                     }
                     try {

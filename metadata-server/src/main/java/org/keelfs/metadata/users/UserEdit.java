@@ -111,7 +111,7 @@ final class UserEdit {
         if (!owned.isEmpty()) {
             throw new FsException(
                     Errno.EBUSY,
-                    "'%s' owns the private volume '%s': remove it first, or disable her"
+                    "'%s' owns the private volume '%s': remove it first, or disable the user"
                             .formatted(name, owned.getFirst().name()));
         }
         long _ = revoke(user());

@@ -257,7 +257,7 @@ public final class UserService {
                                                             || privileges.isOf(each, loggedOut))
                                     .toList();
                         });
-        lost.forEach(each -> leases.evictNow(each.id(), "it has lost a right"));
+        lost.forEach(each -> leases.evictNow(each.id(), "it has lost a permission"));
         return lost.size();
     }
 }

@@ -90,7 +90,7 @@ final class FragmentSources {
                         && order.getIndex() >= 0
                         && order.getIndex() < count,
                 Errno.EINVAL,
-                "the order does not fit its pack");
+                "the request does not fit its pack");
         IntStream.range(0, count).filter(i -> order.getSources(i).getAlive()).forEach(usable::add);
         // Each attempt uses a different order, so that the load is spread and a bad source is not
         // used every time.

@@ -101,7 +101,7 @@ public final class ReplicaPuller implements AutoCloseable {
 
     private void answer(RpcRequest request, MoveChunkRequest order) {
         if (request.isCancelled()) {
-            request.fail(RpcStatus.FAILED, "the order has waited too long");
+            request.fail(RpcStatus.FAILED, "the request has waited too long");
         } else {
             request.reply(run(order, request::tellProgress));
         }

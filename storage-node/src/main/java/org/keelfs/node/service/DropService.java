@@ -63,7 +63,7 @@ public final class DropService {
                     }
                     case DropOutcome.StaleOrder(long promised) ->
                             LOG.info(
-                                    "{} is not deleted: the order is older than its promise {}",
+                                    "{} is not deleted: the request is older than its promise {}",
                                     chunk,
                                     promised);
                 }

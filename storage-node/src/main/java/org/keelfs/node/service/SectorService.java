@@ -296,7 +296,7 @@ public final class SectorService {
                 }
                 operations.accept(i);
                 if (frame.isTooLong()) {
-                    frame.abandon(RpcStatus.REFUSED, "the answers do not fit one frame");
+                    frame.abandon(RpcStatus.REFUSED, "the replies do not fit one frame");
                     return;
                 }
             }

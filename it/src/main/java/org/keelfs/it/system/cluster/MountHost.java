@@ -44,7 +44,7 @@ public final class MountHost implements ClusterMember {
     private static final Pattern LOSS =
             Pattern.compile(
                     "Conflict at .*|Job .. is stopped.*|.*file locks are lost.*|.* lost with the session"
-                            + "|\\{}: \\{}|The unsent bytes of .. cannot be kept.*");
+                            + "|\\{}: \\{}|The unsynced bytes of .. cannot be kept.*");
 
     /** A mount learns of its suspension with its next renewal, which is due every 2 s. */
     private static final long NOTICE_NS = 3 * S;

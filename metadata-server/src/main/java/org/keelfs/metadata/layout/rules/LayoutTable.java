@@ -371,7 +371,7 @@ public final class LayoutTable<R extends ChunkRequest> {
                         && SessionPermissions.allows(
                                 tables, privileges, inode, SessionPermissions.Use.READ),
                 Errno.EACCES,
-                "no right to read");
+                "no permission to read");
         if (SessionPermissions.allows(tables, privileges, inode, SessionPermissions.Use.WRITE)) {
             return want;
         }
@@ -379,7 +379,7 @@ public final class LayoutTable<R extends ChunkRequest> {
         FsException.require(
                 !want.write() && want.use() != RequestedChunk.Use.SHARED,
                 SessionPermissions.refusal(privileges, SessionPermissions.Use.WRITE),
-                "no right to write");
+                "no permission to write");
         return want.readOnly();
     }
 

@@ -63,7 +63,7 @@ public class PackRules {
         FsException.require(
                 SessionPermissions.allows(tables, privileges, file, SessionPermissions.Use.WRITE),
                 Errno.EACCES,
-                "packing needs the right to write the file");
+                "packing needs permission to write the file");
         FsException.require(
                 !privileges.isUnprivileged() || !file.hasFlag(InodeEdit.APPEND_ONLY),
                 Errno.EPERM,

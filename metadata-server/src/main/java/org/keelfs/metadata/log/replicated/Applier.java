@@ -55,7 +55,7 @@ public final class Applier {
         }
         Invariant.check(
                 entry.getPrevious() == position && entry.getPart() == nextPart,
-                "the database is at record %d, but the log goes on behind record %d",
+                "the database is at record %d, but the log continues after record %d",
                 position,
                 entry.getPrevious());
         // A later release marks rows that this one would misread with a higher format.
