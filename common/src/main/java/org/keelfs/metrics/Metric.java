@@ -154,11 +154,13 @@ public enum Metric {
         return id;
     }
 
-    String help() {
+    /** The description in the HELP line of the metric, and in the reference. */
+    public String help() {
         return help;
     }
 
-    List<String> labels() {
+    /** The names of the labels that distinguish its samples. */
+    public List<String> labels() {
         return labels;
     }
 }

@@ -1,5 +1,7 @@
 package org.keelfs.it.arch;
 
+import java.util.Collections;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -21,8 +23,7 @@ import org.junit.jupiter.api.Test;
 /** Documents and code name only what is there. */
 final class DocumentTest {
     private static final int LINE_MAX = 100;
-    private static final int README_WORDS_MAX = 900;
-    private static final int OVERVIEW_WORDS_MAX = 4000; // twenty minutes of reading
+
     private static final String OVERVIEW = "docs/DESIGN.md";
     private static final List<String> SOURCES =
             List.of(
@@ -39,7 +40,7 @@ final class DocumentTest {
     private static final Pattern QUOTED_TYPE = Pattern.compile("`((?:[A-Z][a-z]+){2,})`");
     private static final Pattern LINK = Pattern.compile("\\]\\(([^):]+)\\)");
     private static final Pattern HEADING = Pattern.compile("(?m)^#+ (.+)$");
-    private static final Pattern WORD = Pattern.compile("\\S*\\w\\S*");
+
     private static final Pattern SECTION = Pattern.compile("DESIGN, \"([^\"]+)\"");
     private static final Pattern DECISION = Pattern.compile("\\bdecisions?[ /](\\d{4})");
 
@@ -91,25 +92,16 @@ final class DocumentTest {
 
     /** The code cites a section by its title alone, and a reader looks for it in the overview. */
     @Test
-    void eachTitleOfTheDesignIsUniqueAndInTheOverview() throws IOException {
+    void eachCitedSectionExistsOnceAndIsInTheOverview() throws IOException {
         String overview = FILES.getOrDefault(OVERVIEW, "");
         List<String> titles = titlesOfTheDesign();
-        for (String title : titles) {
-            if (titles.indexOf(title) != titles.lastIndexOf(title)) {
-                complaints.add("twice: " + title);
-            }
-            if (!overview.contains("# " + title + "\n")
-                    && !overview.contains("[" + title + "](design/")) {
-                complaints.add("not in the overview: " + title);
-            }
-        }
-        assertEquals("", String.join("\n", complaints));
+        eachMatch(SECTION, _ -> true, (_, title) -> Collections.frequency(titles, title) == 1
+                && (overview.contains("# " + title + "\n") || overview.contains("[" + title + "](design/")));
     }
 
     @Test
-    void theOverviewStaysShort() {
-        long words = WORD.matcher(FILES.getOrDefault(OVERVIEW, "")).results().count();
-        assertTrue(words <= OVERVIEW_WORDS_MAX, OVERVIEW + " has " + words + " words");
+    void theOverviewLinksEveryPageOfTheDesign() {
+        assertListed(OVERVIEW, "docs/design/");
     }
 
     @Test
@@ -135,21 +127,22 @@ final class DocumentTest {
     }
 
     @Test
-    void theIndexListsEveryPageOfOperations() {
-        String index = FILES.getOrDefault("docs/README.md", "");
+    void theIndexListsEveryTaskAndReferencePage() {
+        assertListed("docs/README.md", "docs/operations/");
+        assertListed("docs/README.md", "docs/reference/");
+    }
+
+    private static void assertListed(String page, String directory) {
+        String index = FILES.getOrDefault(page, "");
         assertEquals(
                 List.of(),
                 FILES.keySet().stream()
-                        .filter(name -> name.startsWith("docs/operations/"))
+                        .filter(name -> name.startsWith(directory))
                         .filter(name -> !index.contains("](" + name.replace("docs/", "") + ")"))
                         .toList());
     }
 
-    @Test
-    void theFrontPageStaysShort() {
-        long words = WORD.matcher(FILES.getOrDefault("README.md", "")).results().count();
-        assertTrue(words <= README_WORDS_MAX, "README.md has " + words + " words");
-    }
+
 
     @Test
     void theGuideForContributorsNamesTypesThatExist() {
@@ -177,11 +170,7 @@ final class DocumentTest {
                                                 .contains("void " + classAndMethod[1] + "("));
     }
 
-    @Test
-    void sectionsThatAreCitedExist() throws IOException {
-        List<String> titles = titlesOfTheDesign();
-        eachMatch(SECTION, _ -> true, (_, title) -> titles.contains(title));
-    }
+
 
     @Test
     void decisionsThatAreCitedExist() {

@@ -309,6 +309,8 @@ final class GrayFailureScenesTest {
     @Scene(ONE_SERVER)
     void aSlowNodeWithADamagedLogStallsNoProgram(Simulation run) throws IOException {
         createFiles(run, 9 * MountShell.MIB); // Both files together fill a segment of the log.
+        new ClusterWatch(run).awaitReplicated();
+        VirtualTime.sleep(S); // A sync waits only for a majority, and the last node may lag.
         ServerHost damaged = run.cluster().nodes().getLast();
         run.cluster().expectError("acknowledged data is lost");
         try (var _ = stop(run, damaged)) {
@@ -317,6 +319,7 @@ final class GrayFailureScenesTest {
                             .filter(file -> file.toString().endsWith(".segment"))
                             .sorted()
                             .toList();
+            assertTrue(segments.size() > 1, segments::toString);
             for (Path segment : segments.subList(0, segments.size() - 1)) {
                 Files.delete(segment);
             }
