@@ -1,23 +1,18 @@
 package org.keelfs.client.data;
 
 import java.nio.ByteBuffer;
-import java.util.ArrayList;
 import java.util.Collection;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.Predicate;
 import java.util.stream.LongStream;
@@ -37,17 +32,11 @@ import org.keelfs.register.WholeChunk;
  * The mount's cache of file data, which implements {@link FileData} on top of {@link ChunkIo}. It
  * keeps decrypted sectors in memory, so that applications need not wait for the storage nodes on
  * each read and write. {@link WriteBuffer} copies writes into a file's {@link FilePages}, and
- * {@link Flusher} and {@link RunSender} write them back. Reads are served from the same pages,
- * which {@link Fetcher} fills, and {@link ReadAhead} decides how far to read ahead. Thread-safe.
+ * {@link Flusher} and {@link RunSender} write them back. {@link CachedReader} serves reads from the
+ * same pages, and {@link CachedFiles} is the table of all files with pages. Thread-safe.
  */
 public final class BufferedFileData implements FileData, AutoCloseable {
     private static final long TICK_MS = 250;
-
-    /**
-     * The maximum number of files with sectors in memory, clean or dirty. Each takes about 1 kB of
-     * heap besides its sectors. Above this limit, clean files are dropped in no particular order.
-     */
-    private static final int FILES_MAX = 8_192;
 
     /**
      * Callers wait this much longer than quorum operations do, so that they get the actual cause of
@@ -61,14 +50,11 @@ public final class BufferedFileData implements FileData, AutoCloseable {
      */
     private static final long CIPHERTEXT_BYTES_MAX = 56L << 20;
 
-    private final ConcurrentHashMap<InodeId, FilePages> files = new ConcurrentHashMap<>();
-    private final Set<FilePages> dirtyFiles = ConcurrentHashMap.newKeySet();
     private final DataConfig config;
     private final DataParts parts;
     private final ChunkIo io;
-    private final Semaphore dirtyPermits;
-    private final Fetcher fetcher;
-    private final ReadAhead readAhead;
+    private final CachedFiles files;
+    private final CachedReader reader;
     private final Flusher flusher;
     private final WriteBuffer writeBuffer;
     private final RangeEraser eraser;
@@ -96,7 +82,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
         this.config = config;
         this.io = io;
         var pool = new PagePool(config.pagesMax());
-        this.dirtyPermits = new Semaphore(config.dirtyPagesMax(), true);
+        var dirtyPermits = new Semaphore(config.dirtyPagesMax(), true);
         this.statistics = new DataStatistics(pool, dirtyPermits, config.dirtyPagesMax());
         this.parts =
                 new DataParts(
@@ -114,10 +100,12 @@ public final class BufferedFileData implements FileData, AutoCloseable {
                         new Deadlines(config.operationTimeoutMs() + GRACE_MS, io.progress()));
 
         int aheadRuns = (int) ((config.cleanBytesMax() / 4) >> 20);
-        this.fetcher = new Fetcher(parts, Math.max(1, aheadRuns));
-        this.readAhead = new ReadAhead(config.readAheadBytesMax(), config.cleanBytesMax() / 4);
+        this.files = new CachedFiles(parts, dirtyPermits);
+        var fetcher = new Fetcher(parts, Math.max(1, aheadRuns));
+        var readAhead = new ReadAhead(config.readAheadBytesMax(), config.cleanBytesMax() / 4);
+        this.reader = new CachedReader(files, parts, fetcher, readAhead, statistics);
         var sender = new RunSender(parts, dirtyPermits, statistics);
-        this.flusher = new Flusher(parts, sender, dirtyFiles, placeable, config.dirtyAgeMs());
+        this.flusher = new Flusher(parts, sender, files.dirtyFiles, placeable, config.dirtyAgeMs());
         this.writeBuffer =
                 new WriteBuffer(parts, fetcher, flusher, dirtyPermits, config.dirtyPagesMax());
         var chunks = new ChunkMap(parts);
@@ -134,125 +122,12 @@ public final class BufferedFileData implements FileData, AutoCloseable {
 
     @Override
     public boolean read(InodeId inode, long offset, ByteBuffer target, boolean mayBlock) {
-        int limit = target.limit();
-        long deadlineNs = deadline();
-        FilePages file = pages(inode);
-        long at = offset;
-        while (target.hasRemaining()) {
-            // A reader that may block reads piece by piece, so that it holds at most one run of
-            // the cache. A reader that may not block gets all or nothing.
-            int piece = mayBlock ? Math.min(target.remaining(), pieceAt(at)) : target.remaining();
-            target.limit(target.position() + piece);
-            boolean done = readPiece(file, at, target, mayBlock, deadlineNs);
-            target.limit(limit);
-            if (!done) {
-                return false;
-            }
-            at += piece;
-        }
-        return true;
-    }
-
-    private boolean readPiece(
-            FilePages first, long offset, ByteBuffer target, boolean mayBlock, long deadlineNs) {
-        FilePages file = first;
-        long from = RunSplitter.sectorOf(offset);
-        long end = RunSplitter.sectorEnd(offset + target.remaining());
-        boolean planned = false;
-        boolean again = false;
-        boolean missed = false;
-        for (; ; ) {
-            ReadAhead.Window ahead = ReadAhead.Window.NONE;
-            boolean present = false;
-            try (var _ = file.lock.hold()) {
-                if (!file.gone) {
-                    present = file.firstMissing(from, end) == end;
-                    if (!planned && (present || mayBlock)) {
-                        ahead = readAhead.onRead(file.stream, from, end);
-                        planned = true;
-                    }
-                    if (present) {
-                        file.copyOut(offset, target);
-                    }
-                }
-            }
-            if (!ahead.isEmpty()) {
-                fetcher.ahead(file, ahead);
-            }
-            if (present) {
-                if (!missed) {
-                    statistics.onRead(true);
-                }
-                return true;
-            }
-            if (!mayBlock) {
-                return false;
-            }
-            if (!missed) {
-                statistics.onRead(false);
-                missed = true;
-            }
-            if (file.gone) {
-                file = pages(file.inode);
-            } else {
-                try {
-                    fetcher.fetch(file, from, end, deadlineNs);
-                } catch (FsException e) {
-                    // The failure may come from an attempt to open the chunk that began before
-                    // this read, so retry once.
-                    if (again || e.errno() != Errno.EIO) {
-                        throw e;
-                    }
-                    again = true;
-                }
-                checkDeadline(deadlineNs, file);
-            }
-        }
-    }
-
-    private void checkDeadline(long deadlineNs, FilePages file) {
-        if (parts.deadlines().isOver(deadlineNs)) {
-            throw new FsException(Errno.EIO, "reading " + file.inode + " took too long");
-        }
+        return reader.read(inode, offset, target, mayBlock, deadline());
     }
 
     @Override
-    public CompletableFuture<?> fetchAhead(Map<InodeId, Long> all) {
-        var sizes = new LinkedHashMap<>(all);
-        sizes.entrySet().removeIf(file -> isInMemory(file.getKey(), file.getValue()));
-        List<ChunkIo.ChunkLookup> wants =
-                sizes.keySet().stream()
-                        .filter(inode -> io.known(inode, 0, ChunkIo.Use.READ) == null)
-                        .map(inode -> ChunkIo.ChunkLookup.of(inode, 0, ChunkIo.Use.READ))
-                        .toList();
-        CompletableFuture<?> opened =
-                wants.isEmpty() ? CompletableFuture.completedFuture(null) : io.open(wants);
-        sizes.values().removeIf(size -> size == 0);
-        return opened.exceptionally(_ -> null).thenCompose(_ -> fetchOpened(sizes));
-    }
-
-    private boolean isInMemory(InodeId inode, long size) {
-        FilePages file = files.get(inode);
-        if (file == null || file.parked || size == 0) {
-            return false;
-        }
-        long end = RunSplitter.sectorEnd(size);
-        try (var _ = file.lock.hold()) {
-            return file.firstMissing(0, end) == end;
-        }
-    }
-
-    private CompletableFuture<Void> fetchOpened(Map<InodeId, Long> sizes) {
-        var fetches = new ArrayList<CompletableFuture<?>>(sizes.size());
-        io.together(
-                () ->
-                        sizes.forEach(
-                                (inode, size) ->
-                                        fetches.add(
-                                                fetcher.begin(
-                                                        pages(inode),
-                                                        RunSplitter.sectorEnd(size)))));
-        return CompletableFuture.allOf(fetches.toArray(CompletableFuture<?>[]::new));
+    public CompletableFuture<?> fetchAhead(Map<InodeId, Long> sizes) {
+        return reader.fetchAhead(sizes);
     }
 
     @Override
@@ -262,11 +137,11 @@ public final class BufferedFileData implements FileData, AutoCloseable {
         int limit = source.limit();
         long at = offset;
         long size = sizeBefore;
-        if (!mayBlock && source.remaining() > pieceAt(offset)) {
+        if (!mayBlock && source.remaining() > RunSplitter.pieceAt(offset)) {
             return false;
         }
         while (source.position() < limit) {
-            int piece = Math.min(limit - source.position(), pieceAt(at));
+            int piece = Math.min(limit - source.position(), RunSplitter.pieceAt(at));
             source.limit(source.position() + piece);
             try {
                 if (!put(inode, at, source, size, mayBlock, deadlineNs)) {
@@ -290,25 +165,16 @@ public final class BufferedFileData implements FileData, AutoCloseable {
             long deadlineNs) {
         for (; ; ) {
             switch (writeBuffer.put(
-                    pages(inode), offset, source, sizeBefore, mayBlock, deadlineNs)) {
+                    files.pages(inode), offset, source, sizeBefore, mayBlock, deadlineNs)) {
                 case TAKEN -> {
                     return true;
                 }
                 case WOULD_WAIT -> {
                     return false;
                 }
-                case GONE -> checkDeadline(deadlineNs, pages(inode));
+                case GONE -> reader.checkDeadline(deadlineNs, files.pages(inode));
             }
         }
-    }
-
-    /**
-     * Returns the number of bytes from this offset to the end of a maximum-length run that starts
-     * in the offset's sector.
-     */
-    private static int pieceAt(long offset) {
-        return RunSplitter.RUN_SECTORS_MAX * RunSplitter.SECTOR
-                - (int) (offset & (RunSplitter.SECTOR - 1));
     }
 
     @Override
@@ -385,12 +251,12 @@ public final class BufferedFileData implements FileData, AutoCloseable {
 
     @Override
     public void truncate(InodeId inode, long oldSize, long newSize) {
-        pinned(inode, file -> eraser.truncate(file, oldSize, newSize, deadline()));
+        files.pinned(inode, file -> eraser.truncate(file, oldSize, newSize, deadline()));
     }
 
     @Override
     public void punch(InodeId inode, long from, long to) {
-        pinned(inode, file -> eraser.punch(file, from, to, true, deadline()));
+        files.pinned(inode, file -> eraser.punch(file, from, to, true, deadline()));
     }
 
     @Override
@@ -399,27 +265,27 @@ public final class BufferedFileData implements FileData, AutoCloseable {
         // were written back.
         long end = RunSplitter.sectorEnd(to) << RunSplitter.SECTOR_SHIFT;
         // tar(1) would take the file for a hole if uncounted sectors were subtracted.
-        pinned(inode, file -> eraser.punch(file, from, end, false, deadline()));
+        files.pinned(inode, file -> eraser.punch(file, from, end, false, deadline()));
     }
 
     @Override
     public long freeze(InodeId inode, long first, long end) {
-        return seeker.allocated(pages(inode), first, end, ChunkIo.Use.FREEZE, deadline());
+        return seeker.allocated(files.pages(inode), first, end, ChunkIo.Use.FREEZE, deadline());
     }
 
     @Override
     public long allocated(InodeId inode, long first, long end) {
-        return seeker.allocated(pages(inode), first, end, ChunkIo.Use.READ, deadline());
+        return seeker.allocated(files.pages(inode), first, end, ChunkIo.Use.READ, deadline());
     }
 
     @Override
     public void replaced(InodeId inode, long first, long end) {
-        pinned(inode, file -> eraser.replaced(file, first, end, deadline()));
+        files.pinned(inode, file -> eraser.replaced(file, first, end, deadline()));
     }
 
     @Override
     public long seek(InodeId inode, long offset, long size, boolean data) {
-        return seeker.seek(pages(inode), offset, size, data, deadline());
+        return seeker.seek(files.pages(inode), offset, size, data, deadline());
     }
 
     @Override
@@ -471,9 +337,9 @@ public final class BufferedFileData implements FileData, AutoCloseable {
      * null, any file is considered.
      */
     public @Nullable String writeBackFailure(@Nullable InodeId inode) {
-        return files.entrySet().stream()
-                .filter(entry -> inode == null || inode.equals(entry.getKey()))
-                .map(entry -> entry.getValue().schedule.failure)
+        return files.values().stream()
+                .filter(file -> inode == null || inode.equals(file.inode))
+                .map(file -> file.schedule.failure)
                 .filter(Objects::nonNull)
                 .map(Throwable::getMessage)
                 .findFirst()
@@ -482,50 +348,22 @@ public final class BufferedFileData implements FileData, AutoCloseable {
 
     @Override
     public void settle(InodeId inode, long generation, long version) {
-        FilePages file = files.get(inode);
-        if (file != null) {
-            try (var _ = file.lock.hold()) {
-                file.settled = new FilePages.Settled(generation, version);
-            }
-        }
+        files.settle(inode, generation, version);
     }
 
     @Override
     public void resume(InodeId inode, long version, long certainSince) {
-        FilePages file = files.get(inode);
-        if (file == null || !file.parked) {
-            return;
-        }
-        FilePages.Settled settled = file.settled;
-        boolean good =
-                certainSince != 0
-                        && settled != null
-                        && settled.generation() >= certainSince
-                        && settled.version() == version;
-        if (good) {
-            file.settled = null;
-            file.parked = false;
-        } else {
-            boolean _ = abandon(inode);
-        }
+        files.resume(inode, version, certainSince);
     }
 
     @Override
     public boolean park(InodeId inode) {
-        FilePages file = files.get(inode);
-        if (file == null) {
-            return false;
-        }
-        try (var _ = file.lock.hold()) {
-            boolean settled = file.settled != null && !file.gone;
-            // Fetches in progress also prevent parking.
-            if (!settled || file.isDirty() || !file.fetches.isEmpty() || file.pins > 0) {
-                return false;
-            }
-            file.parked = true;
-        }
-        io.forget(inode);
-        return true;
+        return files.park(inode);
+    }
+
+    @Override
+    public boolean abandon(InodeId inode) {
+        return files.abandon(inode);
     }
 
     @Override
@@ -537,80 +375,9 @@ public final class BufferedFileData implements FileData, AutoCloseable {
     }
 
     @Override
-    public boolean abandon(InodeId inode) {
-        FilePages file = files.get(inode);
-        boolean dirty = false;
-        if (file != null) {
-            var freed = new PageList(0);
-            int cleaned;
-            try (var _ = file.lock.hold()) {
-                dirty = file.isDirty();
-                file.gone = true;
-                cleaned = file.drop(0, Long.MAX_VALUE, freed);
-                files.remove(inode, file);
-            }
-            parts.cache().give(freed);
-            dirtyPermits.release(cleaned);
-            file.abandoned.complete(true);
-        }
-        io.forget(inode);
-        return dirty;
-    }
-
-    @Override
     public NavigableMap<Long, byte[]> copyDirty(InodeId inode, long from, int sectorsMax) {
         FilePages file = files.get(inode);
         return file == null ? new TreeMap<>() : file.copyDirty(from, sectorsMax);
-    }
-
-    /** Runs the action on the pages of an inode, which stay in memory until it ends. */
-    private void pinned(InodeId inode, Consumer<FilePages> action) {
-        FilePages file = pin(inode);
-        try {
-            action.accept(file);
-        } finally {
-            try (var _ = file.lock.hold()) {
-                file.pins--;
-            }
-        }
-    }
-
-    private FilePages pin(InodeId inode) {
-        for (; ; ) {
-            FilePages file = pages(inode);
-            try (var _ = file.lock.hold()) {
-                if (!file.gone) {
-                    file.pins++;
-                    return file;
-                }
-            }
-        }
-    }
-
-    /** Drops some clean files when there are too many. */
-    private void bound() {
-        int surplus = files.size() - FILES_MAX;
-        if (surplus <= 0) {
-            return;
-        }
-        int left = surplus + FILES_MAX / 8;
-        var freed = new PageList(left);
-        for (FilePages file : files.values()) {
-            if (left == 0) {
-                break;
-            }
-            if (file.lock.tryLock()) {
-                try {
-                    if (file.dropIfIdle(freed)) {
-                        files.remove(file.inode, file);
-                        left--;
-                    }
-                } finally {
-                    file.lock.unlock();
-                }
-            }
-        }
-        parts.cache().give(freed);
     }
 
     @Override
@@ -621,25 +388,13 @@ public final class BufferedFileData implements FileData, AutoCloseable {
     private void onTick() {
         flusher.onTick();
         parts.dirtyLimit().onTick();
-        if (!dirtyFiles.isEmpty() && io.progress().isUnderWay()) {
+        if (!files.dirtyFiles.isEmpty() && io.progress().isUnderWay()) {
             statistics.onSlowWriteBack();
         }
-        bound();
+        files.bound();
         parts.cache().bound();
         long pagesBytes = (long) parts.pool().residentCount() * RunSplitter.SECTOR;
         parts.cache().resize(config.pagesBeside(SystemMemory.residentBytes() - pagesBytes));
-    }
-
-    private FilePages pages(InodeId inode) {
-        FilePages known = files.get(inode);
-        if (known != null && known.parked) {
-            // The pages are parked, and no lease has revalidated them.
-            boolean _ = abandon(inode);
-            known = null;
-        }
-        return known != null
-                ? known
-                : files.computeIfAbsent(inode, id -> new FilePages(id, parts.pool(), dirtyFiles));
     }
 
     private long deadline() {
@@ -650,7 +405,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
      * Drops clean sectors but keeps their layouts, as eviction from a full cache would. For tests.
      */
     void forgetClean(InodeId inode) {
-        parts.cache().give(pages(inode).dropClean());
+        parts.cache().give(files.pages(inode).dropClean());
     }
 
     /** Stops ticking. Dirty sectors should have been flushed before. */

@@ -68,4 +68,12 @@ final class RunSplitter {
         }
         return runs;
     }
+
+    /**
+     * Returns the number of bytes from this offset to the end of a maximum-length run that starts
+     * in the offset's sector.
+     */
+    static int pieceAt(long offset) {
+        return RUN_SECTORS_MAX * SECTOR - (int) (offset & (SECTOR - 1));
+    }
 }

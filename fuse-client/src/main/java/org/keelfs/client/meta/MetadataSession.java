@@ -11,7 +11,6 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Deadlines;
@@ -24,17 +23,12 @@ import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcHandler;
-import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.InodePool;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
-import org.keelfs.wire.proto.MetadataProto.LockNoticeReply;
-import org.keelfs.wire.proto.MetadataProto.LockNoticeRequest;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
-import org.keelfs.wire.proto.MetadataProto.RecallReply;
-import org.keelfs.wire.proto.MetadataProto.RecallRequest;
 import org.keelfs.wire.proto.MetadataProto.RenewReply;
 import org.keelfs.wire.proto.MetadataProto.RenewRequest;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
@@ -110,7 +104,7 @@ public final class MetadataSession implements AutoCloseable {
         this.sideRenewal = new SideRenewal(side, term, clock, listener, blocking);
         this.timer = timer;
         this.blocking = blocking;
-        this.rpc = connect.apply(this::onRequest);
+        this.rpc = connect.apply(new ServerRequests(listener, news, this::isCurrent, blocking));
         this.opener = new SessionOpener(config, deadlines, listener, rpc, pauses::pauseLongest);
     }
 
@@ -561,75 +555,24 @@ public final class MetadataSession implements AutoCloseable {
         }
     }
 
-    /**
-     * Reclaims leases and locks, and then tells the server that this is done. Runs concurrently
-     * with the renewals, which detect a further restart.
-     */
     private void recover(OpenSession s) {
-        Predicate<OpenSession> goesOn = open -> isCurrent(open.id) && !closed;
-        try {
-            while (goesOn.test(s) && s.isBehind()) {
-
-                var server =
-                        new RestartedServer(rpc, s, goesOn, gone -> onSessionGone(gone.id), pauses);
-                if (server.hasSuspended()) {
-                    LOG.warn("Session {} was suspended: reclaiming leases and locks", s.id);
-                } else {
-                    LOG.info(
-                            "The metadata server has restarted or changed: reclaiming leases and locks");
-                }
-                listener.onServerRestarted(server);
-                s.onReclaimed(server.incarnation());
-                if (server.hasSuspended()) {
-                    pauses.wakeAll();
-                    blocking.execute(news::onResumed);
-                }
-            }
-        } catch (FsException e) {
-            LOG.warn("Leases and locks are not reclaimed yet: {}", e.getMessage());
-            return;
-        } finally {
-            s.recovering.set(false);
-        }
-        if (goesOn.test(s)) {
+        var recovery =
+                new SessionRecovery(
+                        rpc,
+                        listener,
+                        news,
+                        pauses,
+                        blocking,
+                        open -> isCurrent(open.id) && !closed,
+                        gone -> onSessionGone(gone.id));
+        if (recovery.recover(s)) {
             renew(s);
-        }
-    }
-
-    // ---- calls from the server ----
-
-    private void onRequest(RpcRequest request) {
-        Rpc<?, ?> method = request.method();
-        if (method == Rpcs.RECALL) {
-            onRecall(request);
-        } else if (method == Rpcs.QUOTA_NOTICE) {
-            blocking.execute(() -> news.onQuotaNotice(request));
-        } else if (method == Rpcs.DIAGNOSE) {
-            blocking.execute(() -> request.reply(listener.diagnose()));
-        } else if (method == Rpcs.SYNC_MOUNT || method == Rpcs.YIELD) {
-            listener.onSnapshotStep(request);
-        } else if (method == Rpcs.LOCK_NOTICE) {
-            LockNoticeRequest notice = request.decode(LockNoticeRequest.parser());
-            if (isCurrent(notice.getSession())) {
-                blocking.execute(() -> listener.onLockNotice(notice));
-            }
-            request.reply(LockNoticeReply.getDefaultInstance());
-        } else {
-            request.fail(RpcStatus.REFUSED, "a mount does not handle " + method);
         }
     }
 
     private boolean isCurrent(long sessionId) {
         OpenSession s = session;
         return s != null && s.id == sessionId;
-    }
-
-    private void onRecall(RpcRequest request) {
-        RecallRequest recalls = request.decode(RecallRequest.parser());
-        if (isCurrent(recalls.getSession())) {
-            listener.onRecalls(recalls.getRecallsList());
-        }
-        request.reply(RecallReply.getDefaultInstance());
     }
 
     /** Asynchronous form of {@link #call}. */

@@ -89,15 +89,17 @@ final class PlacementModel {
 
     private void census() {
         heartbeats();
-        table.onCounted(
-                new Copysets(
-                        sets.entrySet().stream()
-                                .map(
-                                        each ->
-                                                new NodeSetCount(
-                                                        new NodeSet(0, each.getKey().nodes()),
-                                                        each.getValue()))
-                                .toList()));
+        table.placement()
+                .onCounted(
+                        new Copysets(
+                                sets.entrySet().stream()
+                                        .map(
+                                                each ->
+                                                        new NodeSetCount(
+                                                                new NodeSet(
+                                                                        0, each.getKey().nodes()),
+                                                                each.getValue()))
+                                        .toList()));
     }
 
     private void add(ReplicaSet set, int count) {
@@ -110,8 +112,8 @@ final class PlacementModel {
         List<ReplicaSet> placed = new ArrayList<>();
         int nodes = table.living(0).size();
         while (3 * placed.size() < share * UNITS_PER_DISK * nodes) {
-            ReplicaSet set = table.choose(3, Set.of(), ++seed, 0);
-            table.notePlaced(set.nodes(), List.of());
+            ReplicaSet set = table.placement().choose(3, Set.of(), ++seed, 0);
+            table.placement().notePlaced(set.nodes(), List.of());
             add(set, 1);
             placed.add(set);
             if (placed.size() % (10 * nodes) == 0) {
@@ -126,7 +128,7 @@ final class PlacementModel {
 
     /** Places so many units as release 0.1.0 did. Returns the set of each. */
     List<ReplicaSet> writeAtRandom(int units) {
-        List<Candidate> nodes = table.candidates(0);
+        List<Candidate> nodes = table.placement().candidates(0);
         List<ReplicaSet> placed =
                 Stream.generate(() -> Placement.choose(nodes, Set.of(), 3, ++seed))
                         .limit(units)
@@ -168,8 +170,12 @@ final class PlacementModel {
     }
 
     private MoveChooser chooser(Set<NodeId> leaving) {
-        return new MoveChooser(table.allNodes(0), table.candidates(0), leaving, Map.of())
-                .reusing(table.copysets());
+        return new MoveChooser(
+                        table.placement().allNodes(0),
+                        table.placement().candidates(0),
+                        leaving,
+                        Map.of())
+                .reusing(table.placement().copysets());
     }
 
     /** Makes all moves below this urgency. The sets take turns as in the rounds of the healer. */
@@ -206,7 +212,7 @@ final class PlacementModel {
                         set.nodes().stream()
                                 .map(node -> node.equals(move.out()) ? move.target() : node)
                                 .toList());
-        table.notePlaced(to.nodes(), set.nodes());
+        table.placement().notePlaced(to.nodes(), set.nodes());
         add(set, -1);
         add(to, 1);
         return true;

@@ -292,7 +292,7 @@ public final class ClusterService {
         }
         VolumeRow row = log.read(tables -> tables.volume(volume));
         int replicas = row == null ? 1 : row.replicas();
-        long free = nodes.placeableBytes(replicas, clock.nanoTime());
+        long free = nodes.placement().placeableBytes(replicas, clock.nanoTime());
         long inodes = log.read(tables -> tables.counter(Counter.LIVE_INODES));
         rpc.reply(
                 StatfsReply.newBuilder()

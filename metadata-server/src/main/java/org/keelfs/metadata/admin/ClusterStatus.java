@@ -229,8 +229,8 @@ public final class ClusterStatus {
         for (var volume : volumes.entrySet()) {
             int replicas = volume.getKey();
             try {
-                var _ = nodes.choose(replicas, Set.of(), 0, nowNs);
-                free = replicas * nodes.placeableBytes(replicas, nowNs);
+                var _ = nodes.placement().choose(replicas, Set.of(), 0, nowNs);
+                free = replicas * nodes.placement().placeableBytes(replicas, nowNs);
             } catch (FsException e) {
                 free = e.errno() == Errno.ENOSPC ? 0 : free;
                 String name = withNames ? "volume " + volume.getValue() : "a volume";
@@ -289,7 +289,7 @@ public final class ClusterStatus {
                 // A node that has just stopped misses writes from now on.
                 .setCatchingUp(
                         nodes.answers(row.id(), nowNs)
-                                ? nodes.isCatchingUp(node, nowNs)
+                                ? nodes.comparisons().isCatchingUp(node, nowNs)
                                 : nodes.isHeard(row.id(), nowNs))
                 .setUnrepairedChunks(node.unrepairedChunks())
                 .setUnreachable(alive && node.isUnreachable())

@@ -341,7 +341,7 @@ public final class NodeAdminService {
     private void requireTargets(NodeRow drained, Set<NodeId> answering) {
         requireOtherNodes(drained, row -> !row.draining(), "add a node first");
         Set<NodeId> targets =
-                nodes.candidates(clock.nanoTime()).stream()
+                nodes.placement().candidates(clock.nanoTime()).stream()
                         .filter(Candidate::hasCapacity)
                         .map(Candidate::node)
                         .filter(answering::contains)

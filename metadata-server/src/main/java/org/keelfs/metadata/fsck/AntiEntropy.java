@@ -111,12 +111,15 @@ final class AntiEntropy implements Runnable, TableCheck.Steps {
 
     private void compareChunks(long beganNs) throws InterruptedException {
         heal(check.suspicious().check(List.copyOf(chunks)));
-        report(table -> table.onChunksCompared(chunks, beganNs), "Replicas were out of date");
+        report(
+                table -> table.comparisons().onChunksCompared(chunks, beganNs),
+                "Replicas were out of date");
     }
 
     private void compareNodes(long beganNs) throws InterruptedException {
         long settledEpoch = onExecutor(parts.healer()::settledEpoch);
-        isRoutine = onExecutor(() -> nodes.stream().noneMatch(parts.nodes()::wasAway));
+        isRoutine =
+                onExecutor(() -> nodes.stream().noneMatch(parts.nodes().comparisons()::wasAway));
         Set<NodeId> done = new HashSet<>();
         for (List<NodeId> members :
                 nodes.stream()
@@ -140,7 +143,9 @@ final class AntiEntropy implements Runnable, TableCheck.Steps {
                                 heal(found);
                                 serveUrgent(batch, beganNs);
                             });
-            report(table -> table.onCompared(batch, beganNs), names + " had missed writes");
+            report(
+                    table -> table.comparisons().onCompared(batch, beganNs),
+                    names + " had missed writes");
             done.addAll(batch);
         }
     }
@@ -155,14 +160,14 @@ final class AntiEntropy implements Runnable, TableCheck.Steps {
             return;
         }
         Set<NodeId> returned =
-                onExecutor(() -> parts.nodes().returnedSince(beganNs, nowNs)).stream()
+                onExecutor(() -> parts.nodes().comparisons().returnedSince(beganNs, nowNs)).stream()
                         .filter(
                                 node ->
                                         depth < DEPTH_MAX
                                                 && nowNs - ownUntilNs >= 0
                                                 && (isRoutine || !batch.contains(node)))
                         .collect(Collectors.toSet());
-        Set<ChunkId> missed = onExecutor(() -> parts.nodes().chunksToCompare(nowNs));
+        Set<ChunkId> missed = onExecutor(() -> parts.nodes().comparisons().chunksToCompare(nowNs));
         if (!returned.isEmpty() || !missed.isEmpty()) {
             new AntiEntropy(parts, returned, missed, depth + 1).compare();
             stepNs = parts.clock().nanoTime();
@@ -187,6 +192,7 @@ final class AntiEntropy implements Runnable, TableCheck.Steps {
                                             ids.forEach(
                                                     id ->
                                                             parts.nodes()
+                                                                    .comparisons()
                                                                     .onUnrepaired(
                                                                             node, id, nowNs)));
                         },

@@ -249,11 +249,15 @@ final class CheckRun implements Runnable {
         long nowNs = parts.clock().nanoTime();
         for (Verdict verdict : left) {
             verdict.toCompareAgain()
-                    .forEach(node -> parts.nodes().onUnrepaired(node, verdict.row().id(), nowNs));
+                    .forEach(
+                            node ->
+                                    parts.nodes()
+                                            .comparisons()
+                                            .onUnrepaired(node, verdict.row().id(), nowNs));
         }
         // With this order, the unrepaired chunks stay listed and keep the time of their repair.
         if (complete) {
-            parts.nodes().onAllChunksCompared(beganNs);
+            parts.nodes().comparisons().onAllChunksCompared(beganNs);
         }
     }
 

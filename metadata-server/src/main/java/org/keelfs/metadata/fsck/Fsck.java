@@ -106,8 +106,8 @@ public final class Fsck {
             return;
         }
         long nowNs = parts.clock().nanoTime();
-        Set<NodeId> due = parts.nodes().toCompare(nowNs);
-        Set<ChunkId> missed = parts.nodes().chunksToCompare(nowNs);
+        Set<NodeId> due = parts.nodes().comparisons().toCompare(nowNs);
+        Set<ChunkId> missed = parts.nodes().comparisons().chunksToCompare(nowNs);
         if (!due.isEmpty() || !missed.isEmpty()) {
             catchUp = catchUpThread.submit(new AntiEntropy(parts, due, missed));
         }

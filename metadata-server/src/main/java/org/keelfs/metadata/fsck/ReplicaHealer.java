@@ -90,7 +90,9 @@ final class ReplicaHealer {
                         () -> {
                             long nowNs = parts.clock().nanoTime();
                             return ReplicaRepair.plan(
-                                    verdict, nodes.allNodes(nowNs), nodes.candidates(nowNs));
+                                    verdict,
+                                    nodes.placement().allNodes(nowNs),
+                                    nodes.placement().candidates(nowNs));
                         },
                         parts.executor())
                 .thenComposeAsync(

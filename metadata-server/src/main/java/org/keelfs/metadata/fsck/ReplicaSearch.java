@@ -144,6 +144,7 @@ final class ReplicaSearch {
                                             .forEach(
                                                     node ->
                                                             parts.nodes()
+                                                                    .comparisons()
                                                                     .onMissed(
                                                                             node,
                                                                             new ChunkId(0),

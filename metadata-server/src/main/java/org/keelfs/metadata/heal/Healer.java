@@ -291,12 +291,12 @@ public final class Healer {
 
     private MoveChooser chooser(long nowNs) {
         return new MoveChooser(
-                        nodes.allNodes(nowNs),
-                        nodes.candidates(nowNs),
+                        nodes.placement().allNodes(nowNs),
+                        nodes.placement().candidates(nowNs),
                         leaving,
                         nodes.replacements(),
                         families)
-                .reusing(nodes.copysets());
+                .reusing(nodes.placement().copysets());
     }
 
     /**
@@ -332,7 +332,7 @@ public final class Healer {
 
     private void lookAtNodes(long nowNs) {
         Set<NodeId> nowLiving = nodes.living(nowNs);
-        Set<NodeId> nowTargets = nodes.targets(nowNs);
+        Set<NodeId> nowTargets = nodes.placement().targets(nowNs);
         // A node that has free space again makes moves possible, just as a new node does.
         boolean hasNewTarget = !targets.containsAll(nowTargets);
         targets = nowTargets;
@@ -546,7 +546,7 @@ public final class Healer {
     }
 
     private CompletableFuture<OptionalLong> copy(ChunkRow row, Reseal reseal, boolean small) {
-        nodes.notePlaced(reseal.to().nodes(), row.replicas().nodes());
+        nodes.placement().notePlaced(reseal.to().nodes(), row.replicas().nodes());
         return small
                 ? driver.moveIfSmall(row, reseal, bytesPerSecond)
                 : driver.change(row, reseal, bytesPerSecond).thenApply(OptionalLong::of);

@@ -190,12 +190,12 @@ public final class PackHealer {
     private FragmentChooser chooser() {
         long nowNs = context.clock().nanoTime();
         return new FragmentChooser(
-                        nodes.allNodes(nowNs),
-                        nodes.candidates(nowNs),
+                        nodes.placement().allNodes(nowNs),
+                        nodes.placement().candidates(nowNs),
                         leaving,
                         nodes.replacements(),
                         nodes.badFragments()::contains)
-                .reusing(nodes.copysets());
+                .reusing(nodes.placement().copysets());
     }
 
     private void beginRebuilds(FragmentChooser chooser, long nowNs) {
@@ -280,7 +280,8 @@ public final class PackHealer {
         rebuilding.add(pack.id());
         List<NodeId> set = new ArrayList<>(pack.fragments().stream().map(Fragment::node).toList());
         set.set(move.index(), target);
-        nodes.notePlaced(set, set.stream().filter(node -> !node.equals(target)).toList());
+        nodes.placement()
+                .notePlaced(set, set.stream().filter(node -> !node.equals(target)).toList());
         return driver.rebuild(pack, move.index(), target, rate)
                 .whenCompleteAsync(
                         (bytes, failure) -> {

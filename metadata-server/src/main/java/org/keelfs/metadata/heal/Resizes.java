@@ -196,7 +196,8 @@ public final class Resizes {
     /** The volumes that are being resized, or have too few replicas for the cluster. */
     public List<VolumeReplication> status() {
         boolean hasNodes =
-                nodes.candidates(context.clock().nanoTime()).size() >= VolumeRow.SAFE_REPLICAS;
+                nodes.placement().candidates(context.clock().nanoTime()).size()
+                        >= VolumeRow.SAFE_REPLICAS;
         List<VolumeReplication> all = new ArrayList<>();
         int obstacles = 0;
         for (VolumeRow volume : context.log().read(Tables::volumes)) {

@@ -170,8 +170,9 @@ public final class Layouts {
         public ReplicaSet position(int replicas, long epoch) {
             try {
                 ReplicaSet chosen =
-                        nodes.choose(replicas, nodes.maintained(clock), epoch, clock.nanoTime());
-                nodes.notePlaced(chosen.nodes(), List.of());
+                        nodes.placement()
+                                .choose(replicas, nodes.maintained(clock), epoch, clock.nanoTime());
+                nodes.placement().notePlaced(chosen.nodes(), List.of());
                 return chosen;
             } catch (FsException e) {
                 limited.say("position", "Cannot place a chunk: " + e.getMessage());

@@ -62,13 +62,13 @@ public final class CensusCount {
 
     /** Copies what the count needs to know of the nodes. Runs on the service's executor. */
     CensusCount(NodeTable nodes, long nowNs) {
-        all = nodes.allNodes(nowNs);
+        all = nodes.placement().allNodes(nowNs);
         namesakes =
                 all.stream().collect(Collectors.groupingBy(Candidate::name)).values().stream()
                         .filter(stores -> stores.size() > 1)
                         .flatMap(List::stream)
                         .toList();
-        candidates = nodes.candidates(nowNs);
+        candidates = nodes.placement().candidates(nowNs);
         badFragments = nodes.badFragments().all();
         nodes.all().stream()
                 .map(NodeTable.Node::row)

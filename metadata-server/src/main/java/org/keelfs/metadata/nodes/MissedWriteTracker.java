@@ -75,7 +75,7 @@ public final class MissedWriteTracker {
 
     /** Lists further chunks of dead mounts. Called ten times a second. */
     public void tick() {
-        if (!unlisted.isEmpty() && !nodes.hasLongList(clock.nanoTime())) {
+        if (!unlisted.isEmpty() && !nodes.comparisons().hasLongList(clock.nanoTime())) {
             listChunks(STEP_ROWS);
         }
         record();
@@ -105,9 +105,9 @@ public final class MissedWriteTracker {
             var node = new NodeId(missed.getNode());
             var chunk = new ChunkId(missed.getChunk());
             if (missed.getEpochChanged()) {
-                nodes.onEpochMissed(node, chunk, nowNs);
+                nodes.comparisons().onEpochMissed(node, chunk, nowNs);
             } else {
-                nodes.onMissed(node, chunk, nowNs);
+                nodes.comparisons().onMissed(node, chunk, nowNs);
             }
         }
         record();
@@ -128,7 +128,11 @@ public final class MissedWriteTracker {
     }
 
     private void compareAll(long nowNs) {
-        nodes.all().forEach(node -> nodes.onMissed(node.row().id(), new ChunkId(0), nowNs));
+        nodes.all()
+                .forEach(
+                        node ->
+                                nodes.comparisons()
+                                        .onMissed(node.row().id(), new ChunkId(0), nowNs));
     }
 
     /** Handles sessions that have lost their connection but still hold their leases. */
@@ -169,9 +173,11 @@ public final class MissedWriteTracker {
     private void listChunks(int rowsMax) {
         long nowNs = clock.nanoTime();
         for (ChunkRow row : log.read(tables -> nextChunks(tables, rowsMax))) {
-            row.replicas().nodes().forEach(node -> nodes.onMissed(node, row.id(), nowNs));
+            row.replicas()
+                    .nodes()
+                    .forEach(node -> nodes.comparisons().onMissed(node, row.id(), nowNs));
         }
-        nodes.setListing(!unlisted.isEmpty());
+        nodes.comparisons().setListing(!unlisted.isEmpty());
     }
 
     private List<ChunkRow> nextChunks(Tables tables, int rowsMax) {

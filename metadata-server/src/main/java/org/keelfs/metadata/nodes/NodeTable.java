@@ -3,7 +3,6 @@ package org.keelfs.metadata.nodes;
 import com.google.protobuf.ByteString;
 import java.util.Collection;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -18,16 +17,9 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.metadata.monitor.ClockDifference;
-import org.keelfs.metadata.nodes.MissedChunks.MissReason;
-import org.keelfs.metadata.placement.Candidate;
-import org.keelfs.metadata.placement.Copysets;
-import org.keelfs.metadata.placement.FragmentPlacement;
-import org.keelfs.metadata.placement.PlaceableSpace;
-import org.keelfs.metadata.placement.Placement;
 import org.keelfs.metrics.Latencies;
 import org.keelfs.metrics.RecentLatencies;
 import org.keelfs.model.ChunkId;
-import org.keelfs.model.ErasureCode;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.rpc.RpcPeer;
@@ -40,9 +32,9 @@ import org.keelfs.wire.proto.NodeProto.SignedCapability;
 
 /**
  * Everything that the server knows about the storage nodes: their recorded rows, combined with
- * their latest heartbeats and probes. From this the table determines which nodes are alive, which
- * may have missed writes and so need their replicas compared, and which nodes get new chunks.
- * Confined to the service's executor.
+ * their latest heartbeats and probes. From this the table determines which nodes are alive. Its
+ * {@link ComparisonSchedule} decides whose replicas must be compared, and its {@link NodePlacement}
+ * which nodes get new chunks. Confined to the service's executor.
  */
 public final class NodeTable {
     /** Chunks that are listed for one node. With more, all of its replicas are compared. */
@@ -70,9 +62,9 @@ public final class NodeTable {
      * Delay before a returning node is compared. Mounts that write to a chunk bring such a node up
      * to date by themselves.
      */
-    private static final long SETTLE_NS = TimeUnit.SECONDS.toNanos(10);
+    static final long SETTLE_NS = TimeUnit.SECONDS.toNanos(10);
 
-    private static final long COMPARE_NS = TimeUnit.DAYS.toNanos(1);
+    static final long COMPARE_NS = TimeUnit.DAYS.toNanos(1);
 
     /**
      * Pause before the next comparison of a replica that did not respond or is still out of date.
@@ -100,7 +92,8 @@ public final class NodeTable {
     private long tickedNs;
     private final Map<NodeId, Node> nodes = new TreeMap<>();
     private final BadFragments badFragments = new BadFragments();
-    private Copysets copysets = new Copysets(List.of());
+    private final ComparisonSchedule comparisons = new ComparisonSchedule(this);
+    private final NodePlacement placement = new NodePlacement(this);
 
     /** The names without a valid certificate. */
     private final Set<String> revoked = new HashSet<>();
@@ -112,7 +105,7 @@ public final class NodeTable {
      *
      * @param wasAway whether it may have missed writes. A new store has missed nothing
      */
-    private record Comparison(long atNs, boolean wasAway) {}
+    record Comparison(long atNs, boolean wasAway) {}
 
     /** One node. */
     public static final class Node {
@@ -120,14 +113,14 @@ public final class NodeTable {
         private boolean registered;
 
         private final NodeContact contact = new NodeContact();
-        private final MissedChunks missed = new MissedChunks();
+        final MissedChunks missed = new MissedChunks();
         private long heardNs;
-        private Comparison next;
+        Comparison next;
 
         /** Start time of a completed comparison that is not yet recorded in the row. */
-        private @Nullable Long comparedNs;
+        @Nullable Long comparedNs;
 
-        private double load;
+        double load;
         private NodeReport report = NodeReport.started(0, 0, 0);
         private long bytesPerSecond;
 
@@ -152,7 +145,7 @@ public final class NodeTable {
             return next.wasAway || missed.hasAny(counts);
         }
 
-        private boolean hasFailed() {
+        boolean hasFailed() {
             return next.wasAway || missed.hasFailure();
         }
 
@@ -419,6 +412,16 @@ public final class NodeTable {
         return nodes.get(id);
     }
 
+    /** Decides which replicas are compared next. */
+    public ComparisonSchedule comparisons() {
+        return comparisons;
+    }
+
+    /** Chooses the nodes for new replicas. */
+    public NodePlacement placement() {
+        return placement;
+    }
+
     public BadFragments badFragments() {
         return badFragments;
     }
@@ -474,150 +477,6 @@ public final class NodeTable {
     private boolean isCrowded(long nowNs) {
         return nodes.size() > COMPARED_TOGETHER
                 && nowNs - listensSinceNs < Math.min(nodes.size() * HANDSHAKE_NS, CROWDED_NS_MAX);
-    }
-
-    /**
-     * Living nodes that may have missed writes, so that their replicas have to be compared with the
-     * others: those that were away, and each one once a day. Nodes share many chunks, so the server
-     * waits a moment for other nodes that have just come back.
-     */
-    public Set<NodeId> toCompare(long nowNs) {
-        Set<NodeId> due = new LinkedHashSet<>();
-        boolean moreSoon = false;
-        boolean overdue = false;
-        for (Node node : nodes.values()) {
-            long lateNs = nowNs - node.next.atNs;
-            if (answers(node.row.id(), nowNs)) {
-                moreSoon |= lateNs < 0 && lateNs >= -SETTLE_NS;
-                overdue |= lateNs >= SETTLE_NS;
-                if (lateNs >= 0) {
-                    due.add(node.row.id());
-                }
-            }
-        }
-        if (due.size() > COMPARED_TOGETHER && due.stream().anyMatch(this::wasAway)) {
-            due.removeIf(id -> !wasAway(id));
-        }
-        return moreSoon && !overdue ? Set.of() : due;
-    }
-
-    /** Whether any replica of the node may have missed writes. */
-    public boolean wasAway(NodeId id) {
-        return nodes.get(id) instanceof Node node && node.next.wasAway;
-    }
-
-    /** The nodes that were away, and whose comparison has become due between these times. */
-    public List<NodeId> returnedSince(long sinceNs, long nowNs) {
-        return nodes.values().stream()
-                .filter(
-                        node ->
-                                node.next.wasAway
-                                        && node.next.atNs - sinceNs > 0
-                                        && nowNs - node.next.atNs >= 0)
-                .map(node -> node.row.id())
-                .filter(id -> answers(id, nowNs))
-                .toList();
-    }
-
-    /**
-     * Sets whether the chunks of a dead mount are still being listed. Until that is done, any node
-     * may be out of date.
-     */
-    void setListing(boolean isListing) {
-        nodes.values().forEach(node -> node.missed.setIncomplete(isListing));
-    }
-
-    /** Whether a list of missed chunks that is being compared could soon overflow. */
-    boolean hasLongList(long nowNs) {
-        return nodes.values().stream()
-                .anyMatch(
-                        node ->
-                                !node.next.wasAway
-                                        && answers(node.row.id(), nowNs)
-                                        && node.missed.isLong(nowNs));
-    }
-
-    /** Records a finished comparison of these nodes' replicas, which began at the given time. */
-    public void onCompared(Set<NodeId> compared, long beganNs) {
-        for (Node node : nodes.values()) {
-            if (compared.contains(node.row.id())) {
-                node.missed.onCompared(_ -> true, beganNs);
-            }
-            // The node may have been away again during the comparison.
-            if (compared.contains(node.row.id()) && beganNs - node.next.atNs >= 0) {
-                node.next = new Comparison(beganNs + COMPARE_NS, false);
-                node.comparedNs = beganNs;
-            }
-        }
-    }
-
-    /** A mount reports a write that a node has not acknowledged. Chunk 0 stands for many. */
-    public void onMissed(NodeId id, ChunkId chunk, long nowNs) {
-        compareLater(id, chunk, nowNs, MissReason.UNACKNOWLEDGED);
-    }
-
-    /**
-     * Schedules a comparison after a mount reports a write that the node refused because of its
-     * epoch.
-     */
-    public void onEpochMissed(NodeId id, ChunkId chunk, long nowNs) {
-        compareLater(id, chunk, nowNs, MissReason.EPOCH_CHANGED);
-    }
-
-    /** Schedules another comparison of a replica that did not respond, or is still out of date. */
-    public void onUnrepaired(NodeId id, ChunkId chunk, long nowNs) {
-        compareLater(id, chunk, nowNs, MissReason.UNREPAIRED);
-    }
-
-    private void compareLater(NodeId id, ChunkId chunk, long nowNs, MissReason reason) {
-        Node node = nodes.get(id);
-        long atNs = reason == MissReason.UNREPAIRED ? nowNs + RETRY_NS : nowNs;
-        if (node == null || (chunk.value() != 0 && node.missed.add(chunk, nowNs, atNs, reason))) {
-            return;
-        }
-        // A comparison that begins later covers this chunk. One that has begun may have passed it.
-        if (!node.next.wasAway || nowNs - node.next.atNs > 0) {
-            node.next = new Comparison(atNs, true);
-        }
-    }
-
-    /**
-     * Single chunks to compare now. Those of a node that was away wait for its comparison, unless
-     * that has several batches.
-     */
-    public Set<ChunkId> chunksToCompare(long nowNs) {
-        boolean isLong =
-                nodes.values().stream()
-                                .filter(node -> node.next.wasAway && answers(node.row.id(), nowNs))
-                                .count()
-                        > COMPARED_TOGETHER;
-        return nodes.values().stream()
-                .filter(
-                        node ->
-                                !node.missed.isEmpty()
-                                        && (isLong || !node.next.wasAway)
-                                        && answers(node.row.id(), nowNs))
-                .flatMap(node -> node.missed.due(nowNs))
-                .limit(MISSED_CHUNKS_MAX)
-                .collect(Collectors.toUnmodifiableSet());
-    }
-
-    /** Records a finished comparison of these chunks' replicas, which began at the given time. */
-    public void onChunksCompared(Set<ChunkId> compared, long beganNs) {
-        nodes.values().forEach(node -> node.missed.onCompared(compared::contains, beganNs));
-    }
-
-    /** Records a finished comparison of all chunks' replicas, which began at the given time. */
-    public void onAllChunksCompared(long beganNs) {
-        nodes.values().forEach(node -> node.missed.onCompared(_ -> true, beganNs));
-    }
-
-    /** The {@link #candidates} that are alive and have free space. */
-    public Set<NodeId> targets(long nowNs) {
-        return candidates(nowNs).stream()
-                .filter(node -> node.alive() && node.hasCapacity())
-                .map(Candidate::node)
-                .collect(Collectors.toUnmodifiableSet());
     }
 
     /** Nodes that are alive. */
@@ -708,27 +567,6 @@ public final class NodeTable {
         return unresponsiveNs / 1_000_000;
     }
 
-    /**
-     * Nodes to which replicas may move. Of all stores under one certificate only the live one, or
-     * else the newest, is included, so that the replicas of a new chunk never share a certificate.
-     */
-    public List<Candidate> candidates(long nowNs) {
-        return candidates(node -> !isLastChoice(node), nowNs);
-    }
-
-    private List<Candidate> candidates(Predicate<Node> filter, long nowNs) {
-        Map<String, Candidate> byName = new TreeMap<>();
-        for (Node node : nodes.values()) {
-            if (!node.row.gone() && filter.test(node)) {
-                byName.merge(
-                        node.row.name(),
-                        candidate(node, nowNs),
-                        (older, newer) -> older.alive() && !newer.alive() ? older : newer);
-            }
-        }
-        return List.copyOf(byName.values());
-    }
-
     /** Whether an administrator drains the node, or has removed it. */
     public boolean isGivenUp(NodeId id) {
         Node node = nodes.get(id);
@@ -739,21 +577,6 @@ public final class NodeTable {
     public boolean isFull(NodeId id) {
         NodeReport report = reportOf(id);
         return report.totalBytes() > 0 && report.freeBytes() < FULL_BYTES;
-    }
-
-    /**
-     * Like {@link Node#mayBeStale}, but ignores the routine comparisons that follow a change of
-     * epoch. Those are included only when they are overdue and are not waiting for the repair of
-     * another node.
-     */
-    public boolean isCatchingUp(Node node, long nowNs) {
-        return node.hasFailed()
-                || (node.missed.isOverdue(nowNs)
-                        && nodes.values().stream()
-                                .noneMatch(
-                                        other ->
-                                                answers(other.row.id(), nowNs)
-                                                        && other.hasFailed()));
     }
 
     /** Whether applications would notice a seal that waits for the disk of this node. */
@@ -768,63 +591,6 @@ public final class NodeTable {
      */
     public boolean hasSpaceToCopy(NodeId id, boolean forBytes) {
         return !(forBytes ? isFull(id) : reportOf(id).reserveLow());
-    }
-
-    private static boolean isLastChoice(Node node) {
-        return node.row.draining() || node.isUnreachable();
-    }
-
-    private Set<NodeId> lastChoices() {
-        return nodes.values().stream()
-                .filter(NodeTable::isLastChoice)
-                .map(node -> node.row.id())
-                .collect(Collectors.toUnmodifiableSet());
-    }
-
-    /**
-     * Chooses the nodes of a new chunk with {@link Placement#choose}. Draining and unreachable
-     * nodes are the last choice.
-     *
-     * @param avoided further nodes that get a replica only if the other live nodes are too few
-     */
-    public ReplicaSet choose(int replicas, Set<NodeId> avoided, long seed, long nowNs) {
-        List<Candidate> all = candidates(_ -> true, nowNs);
-        Set<NodeId> last = new LinkedHashSet<>(lastChoices());
-        last.addAll(avoided);
-        List<Candidate> preferred = all.stream().filter(c -> !last.contains(c.node())).toList();
-        return new ReplicaSet(
-                reuse(Placement.choose(all, last, replicas, seed).nodes(), preferred, seed));
-    }
-
-    /**
-     * Chooses the nodes for the fragments of an erasure-coded chunk (pack) with {@link
-     * FragmentPlacement#choose}.
-     */
-    public List<NodeId> choose(ErasureCode code, long seed, long nowNs) {
-        List<Candidate> all = candidates(nowNs);
-        return reuse(FragmentPlacement.choose(all, code, seed), all, seed);
-    }
-
-    private List<NodeId> reuse(List<NodeId> proposal, List<Candidate> candidates, long seed) {
-        Map<NodeId, Candidate> usable = HashMap.newHashMap(candidates.size());
-        candidates.forEach(each -> usable.put(each.node(), each));
-        return copysets.reuse(proposal, usable::get, seed);
-    }
-
-    /** The node sets in use. */
-    public Copysets copysets() {
-        return copysets;
-    }
-
-    /** Adopts the node sets that the census has counted. */
-    public void onCounted(Copysets counted) {
-        counted.inherit(copysets);
-        copysets = counted;
-    }
-
-    /** Bytes of files with this many replicas that {@link #choose} can still place. */
-    public long placeableBytes(int replicas, long nowNs) {
-        return PlaceableSpace.bytes(candidates(_ -> true, nowNs), lastChoices(), replicas);
     }
 
     /** Whether each node has reported its space since the server started. */
@@ -888,37 +654,5 @@ public final class NodeTable {
                 .collect(
                         Collectors.toUnmodifiableMap(
                                 node -> node.row.id(), node -> new NodeId(node.row.replacement())));
-    }
-
-    /** All nodes, including those that no longer get replicas. */
-    public List<Candidate> allNodes(long nowNs) {
-        return nodes.values().stream().map(node -> candidate(node, nowNs)).toList();
-    }
-
-    private Candidate candidate(Node node, long nowNs) {
-        return new Candidate(
-                node.row.id(),
-                node.row.name(),
-                node.row.rack(),
-                node.row.hostname(),
-                node.registered ? node.report.freeBytes() : Long.MAX_VALUE >>> 1,
-                node.report.totalBytes(),
-                (long) node.load,
-                isAlive(node.row.id(), nowNs));
-    }
-
-    /**
-     * Notes that a chunk or a pack is being placed on a node set. It adds to the load of the nodes
-     * that join.
-     *
-     * @param staying the members that have it already
-     */
-    public void notePlaced(List<NodeId> set, List<NodeId> staying) {
-        copysets.add(set);
-        for (NodeId id : set) {
-            if (!staying.contains(id) && nodes.get(id) instanceof Node node) {
-                node.load += 1;
-            }
-        }
     }
 }

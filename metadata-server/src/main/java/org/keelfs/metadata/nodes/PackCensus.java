@@ -70,7 +70,7 @@ public final class PackCensus {
     /** Fragments on this node that none of the targets can take. */
     public long withoutTarget(NodeId drained, Set<NodeId> targets) {
         List<Candidate> others =
-                nodes.allNodes(clock.nanoTime()).stream()
+                nodes.placement().allNodes(clock.nanoTime()).stream()
                         .filter(each -> !each.node().equals(drained))
                         .toList();
         List<Candidate> usable =

@@ -152,7 +152,7 @@ public final class ReplicaCensus {
         }
         counted = count;
         shortage = null;
-        nodes.onCounted(count.copysets);
+        nodes.placement().onCounted(count.copysets);
         complete = true;
         served.forEach(action -> action.accept(count));
         if (!waiting.isEmpty()) {

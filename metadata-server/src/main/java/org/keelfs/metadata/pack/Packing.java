@@ -128,7 +128,7 @@ public final class Packing {
     }
 
     private List<NodeId> place(ErasureCode code, long seed) {
-        return nodes.choose(code, seed, context.clock().nanoTime());
+        return nodes.placement().choose(code, seed, context.clock().nanoTime());
     }
 
     /** Handles BEGIN_PACK. The caller has checked that the session may access the file. */
@@ -166,7 +166,7 @@ public final class Packing {
             return CompletableFuture.completedFuture(drafted.apply(equal, true));
         }
         List<NodeId> chosen = place(form.code(), epochs.draw());
-        nodes.notePlaced(chosen, List.of());
+        nodes.placement().notePlaced(chosen, List.of());
         return log.submitSynced(new DrawIdsTransaction(1 + chosen.size()))
                 .thenApplyAsync(
                         id -> {

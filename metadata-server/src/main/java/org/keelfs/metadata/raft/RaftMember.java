@@ -4,11 +4,9 @@ import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
@@ -36,10 +34,8 @@ import org.apache.ratis.protocol.SnapshotManagementRequest;
 import org.apache.ratis.protocol.TransferLeadershipRequest;
 import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.RaftServer;
-import org.apache.ratis.server.raftlog.segmented.LogSegmentPath;
 import org.apache.ratis.server.storage.RaftStorage.StartupOption;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.base.AtomicFile;
 import org.keelfs.base.Release;
 import org.keelfs.metadata.log.replicated.SlowLeaderDetector;
 import org.keelfs.metadata.store.StoreBudget;
@@ -109,6 +105,7 @@ public final class RaftMember implements AutoCloseable {
     private final AtomicLong calls = new AtomicLong();
     private final Setup setup;
     private final RaftLink link;
+    private final SlowLeaderWatch slowLeader;
     private final RaftGroupId group;
     private final CommittedStore store;
     private final TableMachine machine;
@@ -118,9 +115,6 @@ public final class RaftMember implements AutoCloseable {
 
     /** Never calls the disk, and takes no lock of a thread that does. */
     private final ScheduledExecutorService watching;
-
-    /** Guarded by itself. */
-    private final SlowLeaderDetector detector = new SlowLeaderDetector(System.nanoTime());
 
     private volatile @Nullable RatisLog log;
     private volatile long electedNs = System.nanoTime();
@@ -137,13 +131,14 @@ public final class RaftMember implements AutoCloseable {
     public RaftMember(Setup setup, MemberFile file, RaftLink link) throws IOException {
         this.setup = setup;
         this.link = link;
+        this.slowLeader = new SlowLeaderWatch(setup, link);
         this.group = RaftGroupId.valueOf(file.group());
         Path storage = file.storage(setup.dataDir());
         vote = new VoteFile(storage, setup.onFatal());
         store = new CommittedStore(setup.database(), setup.budget());
         try {
-            syncLog(storage);
-            requireWholeLog(file, storage);
+            RaftLogCheck.sync(storage);
+            RaftLogCheck.requireWhole(setup, file, storage, store.position());
             vote.recover();
             machine = new TableMachine(store, storage, new MachineEvents());
             server = build(file, storage);
@@ -159,7 +154,7 @@ public final class RaftMember implements AutoCloseable {
         } catch (IOException | RuntimeException e) {
             close();
             throw e instanceof CompletionException
-                    ? damaged(String.valueOf(e.getCause()))
+                    ? RaftLogCheck.damaged(setup, String.valueOf(e.getCause()))
                     : new IOException(e.getMessage(), e);
         }
         var port = new RaftPort(server, storage, vote, setup);
@@ -167,48 +162,6 @@ public final class RaftMember implements AutoCloseable {
         var _ =
                 watching.scheduleWithFixedDelay(
                         () -> watch(port), WATCH_MS, WATCH_MS, TimeUnit.MILLISECONDS);
-    }
-
-    /**
-     * After a kill, the last entries may be only in the page cache. Ratis reads them from there,
-     * and confirms them to the leader without a sync.
-     */
-    private static void syncLog(Path storage) throws IOException {
-        for (Path file : RaftSnapshot.children(storage.resolve("current"))) {
-            if (LogSegmentPath.matchLogSegment(file) != null) {
-                AtomicFile.fsync(file);
-            }
-        }
-    }
-
-    /**
-     * Refuses to start with an incomplete log, because a member that has lost confirmed entries
-     * could elect a leader that lacks them too.
-     */
-    private void requireWholeLog(MemberFile file, Path storage) throws IOException {
-        if (file.stage() == MemberFile.Stage.FOUNDING) {
-            return;
-        }
-        RaftSnapshot snapshot = RaftSnapshot.latest(storage);
-        if (snapshot == null && file.stage() == MemberFile.Stage.MEMBER) {
-            throw damaged("its snapshot is missing");
-        }
-        long last = RaftSalvage.lastPosition(storage, snapshot);
-        if (last < store.position()) {
-            throw damaged(
-                    "it ends at record %d, but the database has %d"
-                            .formatted(last, store.position()));
-        }
-    }
-
-    private IOException damaged(String how) {
-        return new IOException(
-                "the Raft log in %s is damaged (%s). If the other metadata servers run: `keelfs metadata remove %s`, move %s away, and start this server again"
-                        .formatted(
-                                MemberFile.directory(setup.dataDir()),
-                                how,
-                                setup.self().getName(),
-                                setup.dataDir()));
     }
 
     private RaftServer build(MemberFile file, Path storage) throws IOException {
@@ -384,47 +337,7 @@ public final class RaftMember implements AutoCloseable {
 
     private void watch(RaftPort port) {
         try {
-            Collection<RaftPeer> all = division.getRaftConf().getAllPeers();
-            List<RaftLink.Heard> followers =
-                    division.getInfo().isLeader()
-                            ? all.stream()
-                                    .filter(peer -> !isSelf(peer))
-                                    .map(peer -> link.heard(peer.getId()))
-                                    .filter(Objects::nonNull)
-                                    .toList()
-                            : List.of();
-            long waiting = followers.stream().filter(this::waitsForLeader).count();
-            // Loss on the way to a majority is most likely at this end.
-            boolean lossy =
-                    !followers.isEmpty()
-                            && 2
-                                            * all.stream()
-                                                    .filter(
-                                                            peer ->
-                                                                    link.roundTrips(peer.getId())
-                                                                            .isLossy(
-                                                                                    System
-                                                                                            .nanoTime()))
-                                                    .count()
-                                    > all.size();
-            boolean unresponsive;
-            synchronized (detector) {
-                if (lossy) {
-                    detector.giveWay(System.nanoTime());
-                }
-                detector.onTick(2 * waiting > all.size(), port.hearsLeader(), System.nanoTime());
-                unresponsive = detector.isUnresponsive();
-            }
-            boolean begins = unresponsive && !link.isUnresponsive();
-            link.setSilent(unresponsive);
-            int followersMs =
-                    followers.stream().mapToInt(heard -> heard.state().getSyncMs()).max().orElse(0);
-            RaftSettings.allowForSyncs(division, Math.max(setup.syncMs().getAsInt(), followersMs));
-            if (begins) {
-                LOG.warn(
-                        "{} holds up all commits, so another server is to lead",
-                        lossy ? "Packet loss" : "The disk of " + setup.dataDir());
-            }
+            slowLeader.check(division, port);
         } catch (ReflectiveOperationException | RuntimeException e) {
             if (!closed) {
                 setup.onFatal().accept(e);
@@ -432,14 +345,7 @@ public final class RaftMember implements AutoCloseable {
         }
     }
 
-    private boolean waitsForLeader(RaftLink.Heard follower) {
-        return follower.index() >= link.sentIndex()
-                && isRecent(follower)
-                && TimeUnit.MILLISECONDS.toNanos(follower.state().getSyncMs())
-                        < SlowLeaderDetector.SLOW_NS;
-    }
-
-    private static boolean isRecent(RaftLink.Heard heard) {
+    static boolean isRecent(RaftLink.Heard heard) {
         return System.nanoTime() - heard.atNs() < TimeUnit.MILLISECONDS.toNanos(ALIVE_MS);
     }
 
@@ -491,18 +397,14 @@ public final class RaftMember implements AutoCloseable {
                         .setMessage(Message.valueOf(bytes))
                         .setType(RaftClientRequest.writeRequestType())
                         .build();
-        synchronized (detector) {
-            detector.onSent();
-        }
+        slowLeader.onSent();
         try {
             if (!TableMachine.counts(
                     await(server.submitClientRequestAsync(request), ENTRY_MS).getMessage())) {
                 throw new IOException("its term is over");
             }
         } finally {
-            synchronized (detector) {
-                detector.onEnded();
-            }
+            slowLeader.onEnded();
         }
     }
 

@@ -80,7 +80,9 @@ public final class HeldSpace {
         long nowNs = context.clock().nanoTime();
         double free =
                 PlaceableSpace.freeShare(
-                        nodes.candidates(nowNs), replicas, nodes.placeableBytes(replicas, nowNs));
+                        nodes.placement().candidates(nowNs),
+                        replicas,
+                        nodes.placement().placeableBytes(replicas, nowNs));
         if (free < FULL_SHARE || isMetadataFull.getAsBoolean()) {
             return Pressure.FULL;
         }
@@ -97,7 +99,8 @@ public final class HeldSpace {
             return true;
         }
         long totalBytes =
-                PlaceableSpace.totalBytes(nodes.candidates(context.clock().nanoTime()), replicas());
+                PlaceableSpace.totalBytes(
+                        nodes.placement().candidates(context.clock().nanoTime()), replicas());
         return heldBytes() > WORTHWHILE_SHARE * totalBytes && countedNs - sinceNs > 0;
     }
 

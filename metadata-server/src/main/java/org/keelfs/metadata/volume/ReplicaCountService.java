@@ -61,7 +61,7 @@ public record ReplicaCountService(ServiceContext context, NodeTable nodes, LogMa
         if (replicas > volume.replicas()) {
             long nowNs = context.clock().nanoTime();
             long usable =
-                    nodes.candidates(nowNs).stream()
+                    nodes.placement().candidates(nowNs).stream()
                             .filter(node -> node.alive() && node.hasCapacity())
                             .count();
             FsException.require(
@@ -73,7 +73,7 @@ public record ReplicaCountService(ServiceContext context, NodeTable nodes, LogMa
                     Math.min(
                             tables.usage().sum(QuotaAccount.ofVolume(volume.id())).capped().bytes(),
                             nodes.usedBytes() / volume.replicas());
-            long headroom = nodes.placeableBytes(replicas - volume.replicas(), nowNs);
+            long headroom = nodes.placement().placeableBytes(replicas - volume.replicas(), nowNs);
             FsException.require(
                     bytes <= headroom || request.getForce(),
                     Errno.ENOSPC,

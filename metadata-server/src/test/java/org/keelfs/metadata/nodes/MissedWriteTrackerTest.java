@@ -88,8 +88,8 @@ class MissedWriteTrackerTest {
                     tick++) {
                 assertTrue(tick < 2_000);
                 if (tick % 20 == 0) {
-                    Set<ChunkId> due = nodes.chunksToCompare(clock.nanoTime());
-                    nodes.onChunksCompared(due, clock.nanoTime());
+                    Set<ChunkId> due = nodes.comparisons().chunksToCompare(clock.nanoTime());
+                    nodes.comparisons().onChunksCompared(due, clock.nanoTime());
                     compared.addAll(due);
                 }
                 tracker.tick();

@@ -22,7 +22,10 @@ class NodeTableTest {
     private static final long DAY_NS = 86_400 * SECOND_NS;
 
     private static List<Integer> candidates(NodeTable nodes, long nowNs) {
-        return nodes.candidates(nowNs).stream().map(each -> each.node().value()).sorted().toList();
+        return nodes.placement().candidates(nowNs).stream()
+                .map(each -> each.node().value())
+                .sorted()
+                .toList();
     }
 
     @Test
@@ -48,9 +51,9 @@ class NodeTableTest {
         nodes.onRegistered(fresh, 1, 1, 0);
         assertFalse(nodes.node(fresh.id()).mayBeStale(), "it has no replicas yet");
         assertTrue(nodes.node(old.id()).mayBeStale());
-        nodes.onCompared(Set.of(old.id()), 0);
+        nodes.comparisons().onCompared(Set.of(old.id()), 0);
         assertTrue(nodes.node(old.id()).mayBeStale(), "this comparison began too early");
-        nodes.onCompared(Set.of(old.id()), 20 * SECOND_NS);
+        nodes.comparisons().onCompared(Set.of(old.id()), 20 * SECOND_NS);
         assertFalse(nodes.node(old.id()).mayBeStale());
     }
 
@@ -59,15 +62,15 @@ class NodeTableTest {
         var row = NodeRows.of(1, "a");
         var due = Set.of(row.id());
         var nodes = new NodeTable(List.of(row), SECOND_NS, 0);
-        assertEquals(Set.of(), nodes.toCompare(DAY_NS), "it was never heard");
+        assertEquals(Set.of(), nodes.comparisons().toCompare(DAY_NS), "it was never heard");
         nodes.onRegistered(row, 1, 1, 0);
         assertEquals(Set.of(), live(nodes, 0, 9));
         assertEquals(due, live(nodes, 9, 11));
 
         assertEquals(Set.of(), live(nodes, 20, 29), "it was away");
-        nodes.onCompared(due, 11 * SECOND_NS);
+        nodes.comparisons().onCompared(due, 11 * SECOND_NS);
         assertEquals(due, live(nodes, 29, 31), "it was away while it was compared");
-        nodes.onCompared(due, 31 * SECOND_NS);
+        nodes.comparisons().onCompared(due, 31 * SECOND_NS);
         assertEquals(Set.of(), live(nodes, 31, 86_400 + 30));
         assertEquals(due, live(nodes, 86_400 + 30, 86_400 + 32));
     }
@@ -78,17 +81,20 @@ class NodeTableTest {
         var chunk = new ChunkId(7);
         var nodes = new NodeTable(List.of(), DAY_NS, 0);
         nodes.onRegistered(row, 1, 1, 0);
-        nodes.onMissed(row.id(), chunk, 1);
-        assertEquals(Set.of(chunk), nodes.chunksToCompare(1));
-        nodes.onMissed(row.id(), chunk, 3);
-        nodes.onChunksCompared(Set.of(chunk), 2);
-        assertEquals(Set.of(chunk), nodes.chunksToCompare(4), "it missed another write meanwhile");
-        nodes.onChunksCompared(Set.of(chunk), 4);
-        nodes.onUnrepaired(row.id(), chunk, 5);
+        nodes.comparisons().onMissed(row.id(), chunk, 1);
+        assertEquals(Set.of(chunk), nodes.comparisons().chunksToCompare(1));
+        nodes.comparisons().onMissed(row.id(), chunk, 3);
+        nodes.comparisons().onChunksCompared(Set.of(chunk), 2);
+        assertEquals(
+                Set.of(chunk),
+                nodes.comparisons().chunksToCompare(4),
+                "it missed another write meanwhile");
+        nodes.comparisons().onChunksCompared(Set.of(chunk), 4);
+        nodes.comparisons().onUnrepaired(row.id(), chunk, 5);
         assertTrue(nodes.node(row.id()).mayBeStale());
-        assertEquals(Set.of(), nodes.chunksToCompare(SECOND_NS));
-        assertEquals(Set.of(chunk), nodes.chunksToCompare(60 * SECOND_NS));
-        nodes.onChunksCompared(Set.of(chunk), 60 * SECOND_NS);
+        assertEquals(Set.of(), nodes.comparisons().chunksToCompare(SECOND_NS));
+        assertEquals(Set.of(chunk), nodes.comparisons().chunksToCompare(60 * SECOND_NS));
+        nodes.comparisons().onChunksCompared(Set.of(chunk), 60 * SECOND_NS);
         assertFalse(nodes.node(row.id()).mayBeStale());
     }
 
@@ -98,10 +104,10 @@ class NodeTableTest {
         var nodes = new NodeTable(List.of(), DAY_NS, 0);
         nodes.onRegistered(row, 1, 1, 0);
         for (int chunk = 1; chunk <= NodeTable.MISSED_CHUNKS_MAX + 1; chunk++) {
-            nodes.onMissed(row.id(), new ChunkId(chunk), 1);
+            nodes.comparisons().onMissed(row.id(), new ChunkId(chunk), 1);
         }
-        assertEquals(Set.of(row.id()), nodes.toCompare(1));
-        nodes.onCompared(Set.of(row.id()), 2);
+        assertEquals(Set.of(row.id()), nodes.comparisons().toCompare(1));
+        nodes.comparisons().onCompared(Set.of(row.id()), 2);
         assertFalse(nodes.node(row.id()).mayBeStale());
     }
 
@@ -113,15 +119,15 @@ class NodeTableTest {
         nodes.onRegistered(row, 1, 1, 0);
         for (long nowNs = SECOND_NS; nowNs < NodeTable.RETRY_NS; nowNs += 10 * SECOND_NS) {
             for (int chunk = 1; chunk <= chunks; chunk++) {
-                nodes.onUnrepaired(row.id(), new ChunkId(chunk), nowNs);
+                nodes.comparisons().onUnrepaired(row.id(), new ChunkId(chunk), nowNs);
             }
-            nodes.onAllChunksCompared(nowNs - 1);
+            nodes.comparisons().onAllChunksCompared(nowNs - 1);
         }
         long dueNs = SECOND_NS + NodeTable.RETRY_NS;
         if (chunks == 1) {
-            assertEquals(Set.of(new ChunkId(1)), nodes.chunksToCompare(dueNs));
+            assertEquals(Set.of(new ChunkId(1)), nodes.comparisons().chunksToCompare(dueNs));
         } else {
-            assertEquals(Set.of(row.id()), nodes.toCompare(dueNs));
+            assertEquals(Set.of(row.id()), nodes.comparisons().toCompare(dueNs));
         }
     }
 
@@ -133,11 +139,15 @@ class NodeTableTest {
         var nodes = new NodeTable(List.of(first, second), 100 * SECOND_NS, 0);
         nodes.onRegistered(first, 1, 1, 0);
         nodes.onRegistered(second, 1, 1, 4 * SECOND_NS);
-        assertEquals(Set.of(), nodes.toCompare(11 * SECOND_NS));
-        assertEquals(Set.of(first.id(), second.id()), nodes.toCompare(15 * SECOND_NS));
+        assertEquals(Set.of(), nodes.comparisons().toCompare(11 * SECOND_NS));
+        assertEquals(
+                Set.of(first.id(), second.id()), nodes.comparisons().toCompare(15 * SECOND_NS));
 
         nodes.onRegistered(second, 1, 1, 100 * SECOND_NS);
-        assertEquals(Set.of(first.id()), nodes.toCompare(101 * SECOND_NS), "it has waited enough");
+        assertEquals(
+                Set.of(first.id()),
+                nodes.comparisons().toCompare(101 * SECOND_NS),
+                "it has waited enough");
     }
 
     @Test
@@ -145,15 +155,15 @@ class NodeTableTest {
         var row = NodeRows.of(1, "a");
         var old = new NodeTable(List.of(), DAY_NS, 0);
         old.onRegistered(row, 1, 1, 0);
-        old.onCompared(Set.of(row.id()), 20 * SECOND_NS);
+        old.comparisons().onCompared(Set.of(row.id()), 20 * SECOND_NS);
         var stored =
                 old.updateRow(row.id(), new FixedClock(30 * SECOND_NS, DAY_NS + 10 * SECOND_NS));
         assertEquals(new NodeRow.Comparison(false, DAY_NS / 1_000_000), stored.comparison());
 
         var nodes = new NodeTable(List.of(stored), DAY_NS, 0);
         nodes.onResumed(nodes.node(row.id()), stored, 1, 1, new FixedClock(0, DAY_NS + DAY_NS / 2));
-        assertEquals(Set.of(), nodes.toCompare(DAY_NS / 2 - 1));
-        assertEquals(Set.of(row.id()), nodes.toCompare(DAY_NS / 2));
+        assertEquals(Set.of(), nodes.comparisons().toCompare(DAY_NS / 2 - 1));
+        assertEquals(Set.of(row.id()), nodes.comparisons().toCompare(DAY_NS / 2));
         assertFalse(nodes.node(row.id()).mayBeStale());
     }
 
@@ -187,7 +197,7 @@ class NodeTableTest {
         for (int second = fromSecond; second <= toSecond; second++) {
             nodes.onHeartbeat(node, node.report(), second * SECOND_NS);
         }
-        return nodes.toCompare(toSecond * SECOND_NS);
+        return nodes.comparisons().toCompare(toSecond * SECOND_NS);
     }
 
     private static final class ManualClock implements Clock {
