@@ -4,7 +4,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The permissions of a session: what it may do in its volume, and which users and groups it may act
- * as. They are fixed when the session opens (DESIGN, "Rights").
+ * as. They are fixed when the session opens (DESIGN, "Permissions").
  *
  * @param uids the users that a session without the root role may act as. A user's session has one
  * @param gids the groups that it may act as. A user is a member of all of them

@@ -7,7 +7,7 @@ import org.keelfs.base.FsException;
 
 /**
  * An erasure-coded chunk (pack): the contents of a chunk, stored as data and parity fragments
- * (DESIGN, "Packs"). The contents never change.
+ * (DESIGN, "Erasure coding"). The contents never change.
  *
  * @param id allocated like a chunk id; also the key id for the encryption
  * @param epoch the epoch in which it was created; also the timestamp for the encryption

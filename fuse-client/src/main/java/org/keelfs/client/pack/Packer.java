@@ -41,10 +41,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Converts replicated chunks to erasure-coded chunks (packs); see DESIGN, "Packs". It freezes and
- * reads a chunk, hashes, compresses and encrypts it, stores all fragments, reads the pack back
- * without m of them, and commits. It holds no lease while it works, so no application waits for it.
- * The server refuses the commit if the chunk was written in the meantime.
+ * Converts replicated chunks to erasure-coded chunks (packs); see DESIGN, "Erasure coding". It
+ * freezes and reads a chunk, hashes, compresses and encrypts it, stores all fragments, reads the
+ * pack back without m of them, and commits. It holds no lease while it works, so no application
+ * waits for it. The server refuses the commit if the chunk was written in the meantime.
  *
  * <p>Thread-safe: each thread packs one chunk, in a {@link PackImage} of its own. Failures are
  * {@link FsException}s, and leave the file as it was. EAGAIN means that the chunk is changing or

@@ -23,7 +23,7 @@ import org.keelfs.namespace.Modes;
 import org.keelfs.namespace.Xattrs;
 
 /**
- * Restricts the file system to the permissions of its session (DESIGN, "Rights"). Each call is
+ * Restricts the file system to the permissions of its session (DESIGN, "Permissions"). Each call is
  * given a caller identity that the session may act as. Metadata commands check that caller
  * themselves, and this class checks all other operations. Calls from a host with the role root pass
  * through unchanged. Thread-safe.

@@ -147,8 +147,8 @@ public final class Vfs implements FileSystem {
         this.writeBacks = new WriteBacks(writer, data, states, pins);
         this.unlinkGrace = new UnlinkGrace(states, pins, kernel);
         this.openPins = new OpenFilePins(writer, states, handles, unlinkGrace);
-        var pendingChanges = new PendingUsage(writer, data, states, writeBacks, unlinkGrace);
-        this.quotas = new MountQuotas(session, reader, pendingChanges, cache::path);
+        var usage = new PendingUsage(writer, data, states, writeBacks, unlinkGrace);
+        this.quotas = new MountQuotas(session, reader, usage, cache::path);
         this.jobs = options.jobs();
         this.writers = new FileWriters(data, states, access, writer);
         VfsParts parts = parts(pins);
@@ -166,16 +166,7 @@ public final class Vfs implements FileSystem {
         this.ahead =
                 new DirectoryPrefetcher(
                         leases, cache, data, states, reader, directories, session::execute);
-        this.opens =
-                new OpenOperations(
-                        parts,
-                        handles,
-                        unlinkGrace,
-                        attributes,
-                        accessTimes,
-                        ahead,
-                        lookups,
-                        kernel);
+        this.opens = openOperations(parts);
         var atClose = new CloseWriteBack(parts, writeBacks, session::execute, options.syncClose());
         this.closes = new CloseOperations(parts, handles, unlinkGrace, freeSpace, atClose);
         this.files =
@@ -198,6 +189,11 @@ public final class Vfs implements FileSystem {
         this.sender =
                 new CommandSender(session, writer, leases, leaseReturns, cache, states::onLost);
         this.resumption = newResumption(parts, fileLocks.events(), session::execute);
+    }
+
+    private OpenOperations openOperations(VfsParts parts) {
+        return new OpenOperations(
+                parts, handles, unlinkGrace, attributes, accessTimes, ahead, lookups, kernel);
     }
 
     private VfsParts parts(Pins pins) {

@@ -37,9 +37,9 @@ import org.keelfs.schema.Tables;
 
 /**
  * Enforces permissions on the commands of an unprivileged session, that is, one whose role is below
- * root (DESIGN, "Rights"). A command checks its caller itself, but leaves some checks to open(2).
- * That is not enough against a malicious client, which can skip the open and claim to be any
- * caller.
+ * root (DESIGN, "Permissions"). A command checks its caller itself, but leaves some checks to
+ * open(2). That is not enough against a malicious client, which can skip the open and claim to be
+ * any caller.
  */
 public final class CommandGate {
     private CommandGate() {}

@@ -13,8 +13,8 @@ import org.keelfs.schema.LinkRow;
 import org.keelfs.schema.Tables;
 
 /**
- * Decides whether a session can get to an inode through the directory tree (DESIGN, "Rights"). The
- * check is needed because calls identify inodes by number, and anybody can guess a number. A
+ * Decides whether a session can get to an inode through the directory tree (DESIGN, "Permissions").
+ * The check is needed because calls identify inodes by number, and anybody can guess a number. A
  * session reaches the root, each inode on which it has a lease or a pin, and each entry of a
  * directory that it reaches and may search.
  *

@@ -16,7 +16,7 @@ import org.keelfs.schema.XattrRow;
 
 /**
  * Decides whether an inode's mode and ACL permit an operation to any of a session's user and group
- * ids (DESIGN, "Rights"). The server does not see open files, so, as in NFS, the owner may do
+ * ids (DESIGN, "Permissions"). The server does not see open files, so, as in NFS, the owner may do
  * everything, and permission to write or execute a file implies permission to read it (RFC 1813,
  * section 4.4).
  */

@@ -24,9 +24,9 @@ import org.keelfs.schema.InodeRow;
 
 /**
  * Ends the epochs that unprivileged sessions could still write to after they have lost the
- * permission to do so (DESIGN, "Rights"). Without this, such an epoch would last until the next use
- * of the chunk or the expiry of the capability. The grants are kept only in memory, and are lost on
- * failover. Confined to the service's executor.
+ * permission to do so (DESIGN, "Permissions"). Without this, such an epoch would last until the
+ * next use of the chunk or the expiry of the capability. The grants are kept only in memory, and
+ * are lost on failover. Confined to the service's executor.
  */
 final class FormerWriters {
     /**

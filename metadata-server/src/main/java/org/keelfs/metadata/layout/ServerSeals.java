@@ -22,9 +22,9 @@ import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.proto.MetadataProto.MoveChunkRequest;
 
 /**
- * Seals chunks on behalf of sessions that are not permitted to seal (DESIGN, "Rights"). The server
- * takes the place of the session as the only sealer of the epoch (R3). Confined to the service's
- * executor.
+ * Seals chunks on behalf of sessions that are not permitted to seal (DESIGN, "Permissions"). The
+ * server takes the place of the session as the only sealer of the epoch (R3). Confined to the
+ * service's executor.
  */
 final class ServerSeals {
     /** Maximum concurrent seals. Their records share the fsyncs of the nodes. */

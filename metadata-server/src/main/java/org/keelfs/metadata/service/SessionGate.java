@@ -35,10 +35,10 @@ import org.keelfs.wire.proto.MetadataProto.ReclaimedLease;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 
 /**
- * Checks the requests of a session against its permissions (DESIGN, "Rights"), and reports denials
- * to the audit log. The server cannot trust an unprivileged mount to enforce permissions itself, so
- * it verifies that the session can reach each inode and may use it in the requested way. Confined
- * to the service's executor.
+ * Checks the requests of a session against its permissions (DESIGN, "Permissions"), and reports
+ * denials to the audit log. The server cannot trust an unprivileged mount to enforce permissions
+ * itself, so it verifies that the session can reach each inode and may use it in the requested way.
+ * Confined to the service's executor.
  */
 public final class SessionGate {
     private final MetadataLog log;

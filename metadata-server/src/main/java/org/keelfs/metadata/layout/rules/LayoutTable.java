@@ -51,8 +51,7 @@ public final class LayoutTable<R extends ChunkRequest> {
     /*
      * A request loops through these steps until every chunk has a reply:
      * 1. decide() replies where the tables and leases allow, and plans changes for the rest.
-     * 2. The driver records the changes together, syncs them before replying, and calls
-     * onRecorded().
+     * 2. The driver records the changes together, syncs them, and calls onRecorded() to reply.
      * 3. If another request changed a chunk first, that chunk is decided again.
      *
      * While a change is being written to the log, its position is closed to other requests. The

@@ -25,8 +25,8 @@ import org.keelfs.schema.VolumeOwner;
 import org.keelfs.schema.VolumeRow;
 
 /**
- * Decides when an erasure-coded chunk (pack) may replace a replicated chunk (DESIGN, "Packs").
- * Pure.
+ * Decides when an erasure-coded chunk (pack) may replace a replicated chunk (DESIGN, "Erasure
+ * coding"). Pure.
  *
  * <p>The replacement is safe only if the chunk has not changed since the packer read it. A layout
  * with the use FREEZE ends all writes in its epoch, so the chunk is unchanged as long as that epoch
