@@ -30,8 +30,6 @@ import org.keelfs.register.ReplicaState;
 import org.keelfs.register.ReplicaTable;
 import org.keelfs.register.StampRun;
 import org.keelfs.register.ValueRun;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * The state of every chunk on this node, and the locations of its sectors in the log. {@link
@@ -44,7 +42,6 @@ import org.slf4j.LoggerFactory;
  * chunk's records are applied in log order.
  */
 public final class ChunkIndex implements SectorIndex, ReplicaTable {
-    private static final Logger LOG = LoggerFactory.getLogger(ChunkIndex.class);
 
     /* A checkpoint notes the log's end P and then visits each stripe. It encodes the changed
      * entries under the stripe's lock, and writes them when the log is durable up to the last of
