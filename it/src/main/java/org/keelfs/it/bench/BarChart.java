@@ -7,8 +7,8 @@ import java.util.Map;
 import java.util.function.ToDoubleFunction;
 
 /**
- * A picture (SVG) of rates side by side. Each line has one bar for each system, and the longest bar
- * of a line belongs to its highest rate.
+ * Draws benchmark rates as an SVG bar chart. Each line has one bar for each system, and by default
+ * is scaled to its highest rate.
  */
 final class BarChart {
     private static final int NAMES_PX = 330;
@@ -36,7 +36,10 @@ final class BarChart {
         }
     }
 
-    /** Adds a line. NaN stands for wrong answers, which have no rate. Ignores other systems. */
+    /**
+     * Adds a line to the chart. A rate of NaN means that the system returned wrong results. Rates
+     * of unknown systems are ignored.
+     */
     void add(String name, Map<String, Double> rates) {
         double highest =
                 systems.stream()

@@ -27,11 +27,14 @@ import org.keelfs.it.cluster.Shell;
 import org.keelfs.report.ClusterReport;
 
 /**
- * The cluster of {@link PackBench}, with a stopwatch. Each action has a timeout, and throws when it
- * fails.
+ * Runs the cluster of {@link PackBench} and times operations on it. Each operation has a timeout,
+ * and throws if it fails.
  */
 final class BenchCluster implements AutoCloseable {
-    /** As many as 4+2 has fragments, so a lost node costs each pack one fragment. */
+    /**
+     * One node for each fragment of the 4+2 code, so that losing a node costs each erasure-coded
+     * chunk (pack) one fragment.
+     */
     private static final int NODES = 6;
 
     /** More frequent calls would take CPU time from the work that is measured. */
@@ -51,7 +54,7 @@ final class BenchCluster implements AutoCloseable {
      */
     record Cost(double seconds, double commandCpuSeconds, double serverCpuSeconds) {}
 
-    /** The healing after a loss. */
+    /** The duration of the healing after a node loss, and the bytes that it stored. */
     record Healing(double seconds, long storedBytes) {}
 
     private final Path work;
@@ -59,7 +62,7 @@ final class BenchCluster implements AutoCloseable {
     private final Cluster cluster;
     private final AdminConnection admin;
 
-    /** Takes the bytes of a read, so that their hash costs no measured time. */
+    /** Buffers the data of a read, so that it can be hashed after the measurement. */
     private final List<ByteBuffer> memory;
 
     BenchCluster(Path work, int sizeMib) throws IOException {
@@ -198,7 +201,7 @@ final class BenchCluster implements AutoCloseable {
                 Shell.bash(cluster.directory(), Map.of(), script, timeout).orThrow().strip());
     }
 
-    /** Lets a node catch up that a large write has left out. */
+    /** Heals any replica that a large write has left out, and waits until that is done. */
     void awaitReplicated() throws IOException {
         if (!status().replicated()) {
             keelfs("heal resume");
@@ -320,7 +323,7 @@ final class BenchCluster implements AutoCloseable {
                 / 1e3;
     }
 
-    /** Of the children that have ended: cutime and cstime of proc(5). */
+    /** Returns the CPU time of terminated child processes: cutime and cstime in proc(5). */
     private static double childrenCpuSeconds() throws IOException {
         String line = Files.readString(Path.of("/proc/self/stat"));
         String[] fields = line.substring(line.lastIndexOf(") ") + 2).split(" ", -1);

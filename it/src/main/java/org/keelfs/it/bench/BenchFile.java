@@ -87,7 +87,7 @@ record BenchFile(String kind, Path path, String sha256) {
         compare(sha256(copy));
     }
 
-    /** The same for a copy in memory. The buffers are consumed. */
+    /** Throws unless the buffers hold the contents of this file. The buffers are consumed. */
     void verify(List<ByteBuffer> copy) throws IOException {
         MessageDigest digest = digest();
         copy.forEach(digest::update);

@@ -78,7 +78,9 @@ final class BenchJobs {
     }
 
     /**
-     * @param needs the job that makes its files, or ""
+     * One job of the benchmark.
+     *
+     * @param needs the name of the job that creates this job's files, or "" if there is none
      */
     private record BenchJob(String name, String needs, String title, String unit, JobBody body) {
         BenchLine line() {
@@ -106,7 +108,7 @@ final class BenchJobs {
         this.local = local;
     }
 
-    /** The wanted jobs and those that they need, in their order. */
+    /** Returns the selected jobs and their prerequisites, in execution order. */
     List<BenchLine> lines(Predicate<String> wanted) {
         List<BenchJob> all = Stream.concat(firstJobs().stream(), laterJobs().stream()).toList();
         List<String> needed =
@@ -232,7 +234,7 @@ final class BenchJobs {
                         "checkout", "", "git, another branch", "files/s", (a, _) -> checkout(a)));
     }
 
-    /** Runs a second, for the time of a job. */
+    /** Repeats the action for the duration of a job, and returns the runs per second. */
     private double repeat(JobSteps.NumberedAction action) throws IOException {
         long beganNs = System.nanoTime();
         int count = 0;

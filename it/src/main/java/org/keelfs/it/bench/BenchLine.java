@@ -10,7 +10,7 @@ import java.time.Duration;
  * @param pause between the preparation and the measurement. All targets share one pause.
  */
 record BenchLine(String name, String title, String unit, Duration pause, Preparation preparation) {
-    /** Runs once and returns a rate, or NaN after a wrong answer. */
+    /** Runs once and returns a rate, or NaN if the file system returned a wrong result. */
     interface Measurement {
         double run() throws IOException;
     }

@@ -38,7 +38,7 @@ record BenchRounds(Map<String, Double> cold, Map<String, List<Double>> rates) {
         for (int i = 0; i < rounds; i++) {
             Map<String, Double> round = round(line, order);
             rates.forEach((label, values) -> values.add(round.getOrDefault(label, Double.NaN)));
-            // The late work of one system slows down the next one. So the order changes.
+            // Rotate the order, because one system's background work slows down the next one.
             Collections.rotate(order, -1);
         }
         return new BenchRounds(cold, rates);
@@ -107,7 +107,10 @@ record BenchRounds(Map<String, Double> cold, Map<String, List<Double>> rates) {
         return rates;
     }
 
-    /** NaN when the file system answers with an error. The other lines still run. */
+    /**
+     * Returns the rate, or NaN if the file system reports an error, so that the other lines still
+     * run.
+     */
     private static double run(
             BenchLine line, BenchTarget target, BenchLine.Measurement measurement) {
         try {

@@ -153,7 +153,7 @@ final class BenchWorkloads {
                 / 1024;
     }
 
-    /** fio would make a file with holes, or a shorter one. */
+    /** Writes the big file if it is missing, because fio would create a sparse or shorter one. */
     private void ensureBigFile(Path d) throws IOException {
         if (!Files.exists(d.resolve("big"))) {
             double _ = sequentialWrite(d);
@@ -165,7 +165,10 @@ final class BenchWorkloads {
         return fio(d, mib, "--rw=read --bs=1M").at("/read/bw").asDouble() / 1024;
     }
 
-    /** No cache has the bytes. */
+    /**
+     * Writes the file through one mount and reads it through the other, so that the data is not
+     * cached.
+     */
     private double readElsewhere(BenchTarget target) throws IOException {
         double _ = sequentialWrite(target.here());
         return sequentialRead(target.there(), sizeMib);

@@ -18,14 +18,15 @@ import java.util.concurrent.locks.LockSupport;
 import org.keelfs.it.cluster.Cluster;
 
 /**
- * Two programs on one mount. One writes random sectors of a file, each with an fsync. The other one
- * writes small files without fsync, so the mount always has dirty bytes. Thread-safe.
+ * Keeps a mount busy with two workloads, so that a benchmark can measure write latency. One writes
+ * random sectors of a file, each followed by an fsync. The other writes small files without fsync,
+ * so that the mount always has dirty data. Thread-safe.
  */
 final class BusyMount implements AutoCloseable {
     static final int SECTOR = 4096;
     private static final int FILE_SECTORS = 4096;
 
-    /** Up to 500 calls a second for each program. The servers need the same cores. */
+    /** Limits each workload to 500 calls per second, because the servers share the same cores. */
     private static final long PAUSE_NS = 2_000_000;
 
     private final ExecutorService threads = Executors.newFixedThreadPool(2);
@@ -87,7 +88,9 @@ final class BusyMount implements AutoCloseable {
                 () -> fsyncs.get() >= wanted || programs.stream().anyMatch(Future::isDone));
     }
 
-    /** The longest write with its fsync since the last call, milliseconds. */
+    /**
+     * Returns the longest duration of a write and its fsync since the last call, in milliseconds.
+     */
     double takeLongestMs() {
         return longestNs.getAndSet(0) / 1e6;
     }

@@ -34,10 +34,10 @@ import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.MetadataProto.SealedRequest;
 
 /**
- * Measures the limit that encryption, TLS and copies set: {@code BytesAlone DIR MIB}. Bytes go from
- * a file through the cipher and the transport of Keelfs into three files, and back from one of
- * them. The first file stands for the kernel's pages. There is no FUSE, cache, register, index or
- * checksum of a node.
+ * Measures the throughput limit that encryption, TLS and copying impose: {@code BytesAlone DIR
+ * MIB}. Data passes from a file through the Keelfs cipher and transport into three files, and back
+ * from one of them. The source file stands in for the kernel's page cache. FUSE, caching, the
+ * replication protocol, and a node's index and checksums are left out.
  */
 public final class BytesAlone {
     private static final int NODES = 3;
@@ -108,7 +108,10 @@ public final class BytesAlone {
                 median.applyAsDouble(0), median.applyAsDouble(1), median.applyAsDouble(2));
     }
 
-    /** A request with bytes is a write. Its body is only a number: that of the run to read. */
+    /**
+     * Serves a request. One with a payload is a write. Otherwise its body holds the number of the
+     * run to read.
+     */
     private void serve(RpcRequest request, FileChannel log) {
         try {
             if (request.payload().length() > 0) {

@@ -12,7 +12,10 @@ import java.util.Map;
 final class CpuTimes {
     private static final int LIFE_ROUNDS_PER_SECOND = 4;
 
-    /** Mounts have sent everything by then, and nodes have dropped removed chunks. */
+    /**
+     * Time for background work to finish: mounts have flushed everything, and nodes have dropped
+     * removed chunks.
+     */
     static final Duration LATE_WORK = Duration.ofSeconds(6);
 
     /** Returns a count of operations, not a rate. */

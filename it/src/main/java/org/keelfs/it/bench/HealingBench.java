@@ -26,9 +26,9 @@ import org.keelfs.model.Name;
 import org.keelfs.report.ClusterReport;
 
 /**
- * Measures the healing of small chunks on a cluster of its own, for {@code scripts/bench
- * --healing}: {@code HealingBench DIR FILES}. Each file has one sector. One of five nodes is lost,
- * and then a second one beside a program. Prints a table.
+ * Measures the healing of small chunks on a dedicated cluster, for {@code scripts/bench --healing}:
+ * {@code HealingBench DIR FILES}. Each file has one sector. One of five nodes is lost, and then a
+ * second one while a workload runs. Prints a table.
  */
 public final class HealingBench {
     private static final Call ROOT = new Call(Caller.ROOT, 1, 0, true);
@@ -151,7 +151,10 @@ public final class HealingBench {
         }
     }
 
-    /** Counts from the first move to the last one. The status tells the end some seconds later. */
+    /**
+     * Times the healing from the first chunk move to the last, because the status reports
+     * completion some seconds late.
+     */
     private void measure(String name) {
         cluster.admin("heal", "resume").orThrow();
         await(() -> status().healing().seconds() > 0);

@@ -15,13 +15,13 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.IntStream;
 
 /**
- * The building blocks of {@link BenchJobs}. A wrong answer of the file system is an {@link
+ * The building blocks of {@link BenchJobs}. A wrong result from the file system causes an {@link
  * IOException}.
  */
 final class JobSteps {
     static final int MIB = 1 << 20;
 
-    /** Not aligned to a page, like the buffers of most programs. */
+    /** Not page-aligned, like the buffers of most applications. */
     private static final ByteBuffer RANDOM = randomMib();
 
     interface Action {
@@ -55,7 +55,7 @@ final class JobSteps {
         return BenchWorkloads.run(directory, List.of("sh", "-c", script));
     }
 
-    /** Things a second, for an action that does this many. */
+    /** Times an action that processes {@code count} items, and returns the items per second. */
     static double rate(int count, Action action) throws IOException {
         long beganNs = System.nanoTime();
         action.run();

@@ -117,7 +117,10 @@ public final class ManyFiles {
                 peakMib("mount1"));
     }
 
-    /** Returns files a second, up to the moment when their names are durable. */
+    /**
+     * Creates files and returns the files per second, timed until their directory entries are
+     * durable.
+     */
     private double fill(int from, int to, Action make) throws IOException {
         long beganNs = System.nanoTime();
         for (int n = from; n < to; n++) {
@@ -201,7 +204,7 @@ public final class ManyFiles {
         Shell.run(Path.of("/"), Map.of(), command, TIMEOUT).orThrow();
     }
 
-    /** A mount stores everything before it ends. */
+    /** Stops the mount, which flushes all its data before it exits. */
     private void awaitStored() {
         end("TERM", "mount1");
     }
@@ -210,7 +213,9 @@ public final class ManyFiles {
         end("KILL", "*");
     }
 
-    /** Sends a signal to the parts that still run, and waits for their end. */
+    /**
+     * Sends a signal to those of the given processes that still run, and waits for them to exit.
+     */
     private void end(String signal, String parts) {
         String script =
                 """

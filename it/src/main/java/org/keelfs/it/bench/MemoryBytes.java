@@ -84,7 +84,7 @@ final class MemoryBytes {
         }
     }
 
-    /** The next offset with data, or in a hole. -1 without one. */
+    /** Returns the next offset that has data, or that is in a hole, or -1 if there is none. */
     synchronized long seek(long offset, boolean hole) {
         if (offset < 0 || offset >= size) {
             return -1;

@@ -51,11 +51,12 @@ import org.keelfs.schema.VolumeRow;
 import org.keelfs.schema.XattrRow;
 
 /**
- * A file system in this process's memory: it shows how fast an adapter can be, and the tests of the
- * adapters mount it. The commands of the metadata server change its names and attributes. The
- * kernel checks the rights. Thread-safe: this object guards the tables, and each file its bytes.
+ * An in-memory file system that shows how fast an adapter can be, and that the adapters' tests
+ * mount. It uses the metadata server's commands to change directory entries and attributes, and
+ * leaves permission checks to the kernel. Thread-safe: this object guards the tables, and each file
+ * guards its own data.
  *
- * <p>fsync of a file with the xattr {@code user.wait} waits until it is interrupted.
+ * <p>An fsync of a file with the xattr {@code user.wait} blocks until it is interrupted.
  */
 public final class MemoryFileSystem implements FileSystem {
     private static final int O_TRUNC = 01000;
@@ -137,7 +138,7 @@ public final class MemoryFileSystem implements FileSystem {
         return new Entry(attributes(inode), validNs, validNs);
     }
 
-    /** The answer of a lookup, which counts as a reference. */
+    /** Returns the reply to a lookup, and records the reference that it gives the kernel. */
     private synchronized Entry lookedUp(InodeId inode) {
         Entry entry = entry(inode);
         refer(inode);
@@ -346,12 +347,12 @@ public final class MemoryFileSystem implements FileSystem {
         }
     }
 
-    /** From now on writes wait until the gate opens. Null ends this. */
+    /** Blocks later writes until the gate opens. Pass null to stop blocking them. */
     public void holdWrites(@Nullable CountDownLatch gate) {
         writeGate = gate;
     }
 
-    /** Calls that wait now. */
+    /** Returns the number of calls that are currently blocked. */
     public int waiting() {
         return waiting.get();
     }

@@ -15,9 +15,10 @@ import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.FarNetwork;
 
 /**
- * Measures mounts behind slow and lossy links, for {@code scripts/bench --network}: {@code
- * NetworkBench DIR SECONDS,WARM_UP[,LINE...] ROUNDS}. Prints a table. All mounts share one far host
- * and take turns. A mount stays for all lines, so its JVM is warm on the fast ones.
+ * Measures mounts over slow and lossy links, for {@code scripts/bench --network}: {@code
+ * NetworkBench DIR SECONDS,WARM_UP[,LINE...] ROUNDS}. Prints a table. All mounts share one remote
+ * host and take turns. Each mount is reused for all links, so that its JVM is warm on the fast
+ * ones.
  */
 public final class NetworkBench {
     private final Cluster cluster;
@@ -83,7 +84,7 @@ public final class NetworkBench {
                     variants.stream()
                             .filter(variant -> variant.congestionControl().equals(algorithm))
                             .toList();
-            // A lossy line carries too few bytes for a warm-up, and the CPU is not its limit.
+            // A lossy link carries too little data for a warm-up, and is not CPU-bound.
             if (line.shape().lossPercent() == 0) {
                 targets(group)
                         .forEach(

@@ -7,7 +7,7 @@ import java.util.stream.Stream;
 import org.keelfs.it.cluster.LineShape;
 
 /**
- * A line that {@link NetworkBench} measures, with the mounts behind it.
+ * A network link that {@link NetworkBench} measures, with the mounts that use it.
  *
  * @param name for {@code scripts/bench --network --only}
  * @param mounts each is one row of the table
@@ -38,8 +38,8 @@ record NetworkLine(String name, String title, LineShape shape, List<MountVariant
     }
 
     /**
-     * From slow to fast: {@code relay=auto} notices a faster line at once, and a slower one only
-     * after seconds.
+     * Returns the links from slow to fast, because {@code relay=auto} detects a faster link at
+     * once, but a slower one only after seconds.
      */
     static List<NetworkLine> all() {
         List<MountVariant> tcp = variants("tcp", CUBIC, "off", "on", "auto");
@@ -68,7 +68,8 @@ record NetworkLine(String name, String title, LineShape shape, List<MountVariant
     }
 
     /**
-     * The share of the line's rate that a throughput takes, or nothing on a line without a limit.
+     * Returns a throughput as a percentage of the link's rate, or an empty string if the link is
+     * unlimited.
      */
     String share(double mibPerSecond) {
         int rate = shape.megabitsPerSecond();
@@ -78,8 +79,8 @@ record NetworkLine(String name, String title, LineShape shape, List<MountVariant
     }
 
     /**
-     * After so long a silence a write has reached all replicas. Under loss, TCP pauses for its
-     * retransmission timeouts.
+     * Returns how long the link must be idle before a write is known to have reached all replicas.
+     * Under packet loss, TCP pauses for its retransmission timeouts.
      */
     Duration quiet() {
         return Duration.ofMillis(shape.lossPercent() > 0 ? 1000 : 200);

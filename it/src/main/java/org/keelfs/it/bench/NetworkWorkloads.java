@@ -12,8 +12,8 @@ import java.util.SplittableRandom;
 import org.keelfs.it.cluster.FarNetwork;
 
 /**
- * The workloads of {@link NetworkBench}. A target's {@code here} is behind the line, and its {@code
- * there} is beside the servers.
+ * The workloads of {@link NetworkBench}. A target's {@code here} is at the far end of the link, and
+ * its {@code there} is local to the servers.
  */
 final class NetworkWorkloads {
     private static final int MIB = 1 << 20;

@@ -17,7 +17,10 @@ import org.keelfs.it.bench.PackFigures.Transfer;
 public final class PackBench {
     private static final String LZ4 = "--parity 4+2 --lz4";
 
-    /** The file with three replicas. It is packed later, and loses nodes. */
+    /**
+     * The file that starts with three replicas. It is later erasure-coded (packed) and read while
+     * nodes are lost.
+     */
     private static final String EXISTING = "existing";
 
     private final long beganNs = System.nanoTime();

@@ -20,8 +20,8 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * Small files that one mount has just written and another one uses. Each workload returns a rate,
- * or NaN if the other mount saw other names or bytes than were written.
+ * Workloads in which one mount uses small files that another mount has just written. Each returns a
+ * rate, or NaN if the directory entries or data that it saw differ from what was written.
  */
 final class SharedFiles {
     private static final int DIRECTORIES = 5;

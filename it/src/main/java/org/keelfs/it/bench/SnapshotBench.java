@@ -129,7 +129,10 @@ public final class SnapshotBench {
         }
     }
 
-    /** Creates a second in a directory that all snapshots have, and in one that none has. */
+    /**
+     * Returns the creates per second in a directory that is in all snapshots, and in one that is in
+     * none.
+     */
     private double[] createRates(String name, int snapshotCount, int count) throws IOException {
         Path old = Files.createDirectory(cluster.mount().resolve(name));
         for (int i = 0; i < snapshotCount; i++) {
@@ -141,7 +144,7 @@ public final class SnapshotBench {
         };
     }
 
-    /** Counts until the names are durable. */
+    /** Returns the creates per second, timed until the directory entries are durable. */
     private static double createRate(Path directory, int count) throws IOException {
         long sinceNs = System.nanoTime();
         for (int n = 0; n < count; n++) {
@@ -199,7 +202,7 @@ public final class SnapshotBench {
         }
     }
 
-    /** Since the last call, and in the next writes. */
+    /** Waits for some more writes, and returns the longest write and fsync since the last call. */
     private static double longestFsyncMs(List<BusyMount> mounts) {
         mounts.forEach(mount -> mount.awaitFsyncs(FSYNCS_AFTER));
         return mounts.stream().mapToDouble(BusyMount::takeLongestMs).max().orElseThrow();

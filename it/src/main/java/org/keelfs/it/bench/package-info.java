@@ -1,4 +1,7 @@
-/** Benchmarks of mounts and other directories, and a file system in memory beside them. */
+/**
+ * Benchmarks that compare Keelfs mounts with other file systems, and an in-memory file system to
+ * compare against.
+ */
 @NullMarked
 package org.keelfs.it.bench;
 

@@ -9,8 +9,8 @@ import java.util.Set;
 import org.keelfs.it.cluster.AgedImage;
 
 /**
- * A disk image of which each sector was written alone. Each round writes into a clone, and compares
- * it at the other mount.
+ * Exercises a disk image whose sectors were all written individually. Each round writes into a
+ * clone, and verifies it through the other mount.
  */
 final class AgedImageWorkload implements ChaosWorkload {
     /** The smallest file that cp copies by reference. */

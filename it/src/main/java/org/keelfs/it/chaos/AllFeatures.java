@@ -18,8 +18,9 @@ import org.keelfs.it.cluster.Shell;
 import org.keelfs.it.cluster.StoreDamage;
 
 /**
- * The features that {@code --all} switches on beside the usual workloads, and their last checks.
- * Alice owns a private volume, and Bob is its other member. Used by the main thread.
+ * Sets up the features that {@code --all} enables in addition to the usual workloads, and runs
+ * their final checks. Alice owns a private volume, and Bob is its other member. Used by the main
+ * thread.
  */
 final class AllFeatures implements AutoCloseable {
     private static final String PRIVATE = "diary";
@@ -29,7 +30,8 @@ final class AllFeatures implements AutoCloseable {
     private static final int EMPTY_DISK_MIB_MAX = 16;
 
     /**
-     * A fault can leave orphaned chunks. They go with the node's next report, within 10 minutes.
+     * A fault can leave orphaned chunks, which are removed after the node's next report, within 10
+     * minutes.
      */
     private static final Duration SPACE_TIMEOUT = ChaosCluster.STEP_TIMEOUT.plusMinutes(10);
 
@@ -41,7 +43,7 @@ final class AllFeatures implements AutoCloseable {
     private final ChaosVolume diary;
     private final ProcessGrowth growth = new ProcessGrowth();
 
-    /** The mounts of people and the NBD servers, by name. */
+    /** The processes of the users' mounts and of the NBD servers, by name. */
     private final Map<String, Process> processes = new LinkedHashMap<>();
 
     private long nextSampleNs = System.nanoTime();
@@ -155,7 +157,10 @@ final class AllFeatures implements AutoCloseable {
         return process;
     }
 
-    /** Measures all processes, unless that was done a moment ago. No fault is going on. */
+    /**
+     * Samples the resource usage of all processes, unless that was done recently. Called while no
+     * fault is active.
+     */
     void measureIfDue() {
         if (System.nanoTime() - nextSampleNs >= 0) {
             nextSampleNs = System.nanoTime() + SAMPLE_INTERVAL.toNanos();
@@ -173,7 +178,10 @@ final class AllFeatures implements AutoCloseable {
         mount(alice, ChaosCluster.FRESH_MOUNT);
     }
 
-    /** Checks what no workload does, and deletes everything. Returns lines for the summary. */
+    /**
+     * Runs the checks that no workload covers, and deletes everything. Returns lines for the
+     * summary.
+     */
     String check() throws InterruptedException {
         String text = checkNetworks();
         admin.require("fsck --deep");
@@ -188,7 +196,10 @@ final class AllFeatures implements AutoCloseable {
                 + growth.check();
     }
 
-    /** A mount that ignored its settings would pass all other checks. */
+    /**
+     * Verifies that relaying and QUIC were used, because a mount that ignored its settings would
+     * pass all other checks.
+     */
     private String checkNetworks() {
         long relayed =
                 (long) StoreDamage.metric(cluster, "mount1", "keelfs_mount_relay_bytes_total");
@@ -253,7 +264,7 @@ final class AllFeatures implements AutoCloseable {
                         _ -> disks.usedMibMax() <= EMPTY_DISK_MIB_MAX);
     }
 
-    /** Ends the processes that the cluster does not know. */
+    /** Terminates the processes that the cluster does not manage. */
     @Override
     public void close() {
         processes.values().forEach(Process::destroy);

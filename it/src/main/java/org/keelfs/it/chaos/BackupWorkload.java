@@ -12,7 +12,8 @@ import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.Shell;
 
 /**
- * Makes backups of the metadata. So chunks are held, copied and released under all other workloads.
+ * Takes metadata backups, so that chunks are held, copied and released while all other workloads
+ * run.
  */
 final class BackupWorkload implements ChaosWorkload {
     private static final List<Integer> ALLOWED =
@@ -66,7 +67,7 @@ final class BackupWorkload implements ChaosWorkload {
         }
     }
 
-    /** No fault excuses a warning now. */
+    /** Takes a final backup, which must succeed without a warning because no fault is active. */
     @Override
     public void check(ChaosWorker fresh, List<Integer> rounds) {
         Shell.Result result = backUp();

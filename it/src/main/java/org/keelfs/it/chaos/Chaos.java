@@ -85,7 +85,7 @@ public final class Chaos implements Callable<Integer> {
             description = "prints this text")
     boolean help;
 
-    /** Ends with 0 if nothing was lost, with 1 after a failure, and with 2 for wrong arguments. */
+    /** Exits with 0 if nothing was lost, 1 after a failure, and 2 for invalid arguments. */
     public static void main(String[] arguments) {
         var line = new CommandLine(new Chaos());
         line.getCommandSpec()

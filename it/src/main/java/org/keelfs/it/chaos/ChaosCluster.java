@@ -27,8 +27,8 @@ import org.keelfs.it.cluster.Shell;
 import org.keelfs.report.ClusterReport;
 
 /**
- * The steps that faults are made of. The state of the cluster comes only from exit codes and JSON.
- * Used by the main thread.
+ * The steps that faults are built from, such as killing a node or waiting for the cluster to heal.
+ * The state of the cluster is read only from exit codes and JSON output. Used by the main thread.
  */
 final class ChaosCluster {
     static final List<String> NODES = List.of("node1", "node2", "node3", "node4", "node5");
@@ -38,7 +38,7 @@ final class ChaosCluster {
     /** The number of the mount that has cached nothing, for the last check. */
     static final int FRESH_MOUNT = MOUNTS + 1;
 
-    /** The cluster is healed in some ten seconds. The rest is for a busy host. */
+    /** Healing takes on the order of ten seconds. The rest is a margin for a busy host. */
     static final Duration STEP_TIMEOUT = Duration.ofSeconds(300);
 
     /** A missing key is an error: its default value could pass a check. */
@@ -64,7 +64,7 @@ final class ChaosCluster {
     /** Whether replicas may lack the latest writes when the next fault begins. */
     private boolean mayLag;
 
-    /** Nodes that have ended at a full disk. */
+    /** Nodes that have exited because their disk was full. */
     private final Set<String> overfilled = new HashSet<>();
 
     ChaosCluster(Cluster cluster, ChaosWorkers workers) {
@@ -73,8 +73,8 @@ final class ChaosCluster {
     }
 
     /**
-     * Nodes count as silent after three heartbeats, and as lost after ten. A heartbeat takes 0.3 s
-     * times the slowdown.
+     * Returns a builder for a cluster whose nodes are considered unresponsive after three
+     * heartbeats, and lost after ten. The heartbeat interval is 0.3 s times the slowdown.
      */
     static Cluster.Builder builder(int servers, int slowdown) {
         Cluster.Builder builder = Cluster.builder().metadata(servers);
@@ -89,7 +89,9 @@ final class ChaosCluster {
                 .setting("heal-after", 3 * slowdown + "s");
     }
 
-    /** The nodes of a rack, counted from 0. {@code up} deals the nodes to the racks in turn. */
+    /**
+     * Returns the nodes of a rack, numbered from 0. {@code up} assigns nodes to racks round-robin.
+     */
     static List<String> rack(int index) {
         return IntStream.range(0, NODES.size())
                 .filter(i -> i % RACKS == index)
@@ -98,8 +100,9 @@ final class ChaosCluster {
     }
 
     /**
-     * With all features, some replica is nearly always being compared. Faults then do not wait for
-     * that: each write is on a majority.
+     * Sets whether faults may begin while replicas lag. With all features enabled, some replica is
+     * nearly always being compared. Faults need not wait for that, because each write is on a
+     * majority.
      */
     void setMayLag(boolean mayLag) {
         this.mayLag = mayLag;
@@ -110,7 +113,7 @@ final class ChaosCluster {
         System.out.println(timed(event));
     }
 
-    /** An event with the seconds since the start. */
+    /** Returns the event, prefixed with the seconds since the start. */
     String timed(String event) {
         long seconds = Duration.ofNanos(System.nanoTime() - beganNs).toSeconds();
         return "%6d s  %s".formatted(seconds, event);
@@ -123,7 +126,10 @@ final class ChaosCluster {
 
     // ---- processes ----
 
-    /** Waits until the server has noticed: otherwise the next step could take a majority. */
+    /**
+     * Kills nodes and waits until the metadata server has noticed, because otherwise the next step
+     * could take down a majority.
+     */
     void kill(List<String> nodes) {
         nodes.forEach(node -> cluster.kill9(running(node)));
         expectedUp -= nodes.size();
@@ -201,14 +207,17 @@ final class ChaosCluster {
         cluster.servers().setCutOff(running(node), false);
     }
 
-    /** The other mount looks at all files meanwhile, and so breaks the leases. */
+    /**
+     * Pauses a mount. During the pause, the other mount runs du over all files, which breaks the
+     * paused mount's leases.
+     */
     void pauseMount(int mount, Duration time) {
         withoutConflicts(
                 () -> {
                     note("mount%d is paused for at least %d s".formatted(mount, time.toSeconds()));
                     cluster.pause(running("mount" + mount));
                     runFor(time);
-                    // du ends with 1 if a workload removes a file meanwhile.
+                    // du exits with 1 if a workload removes a file while it runs.
                     Shell.bash(
                                     Path.of("/"),
                                     Map.of("OTHER", cluster.mount(mount % MOUNTS + 1).toString()),
@@ -219,7 +228,10 @@ final class ChaosCluster {
                 });
     }
 
-    /** The next leader suspends all mounts, and knows none of their leases. */
+    /**
+     * Cuts off all mounts and restarts the leader. The next leader suspends all mounts, and knows
+     * none of their leases.
+     */
     void cutOffMounts(Duration time) {
         withoutConflicts(
                 () -> {
@@ -236,7 +248,10 @@ final class ChaosCluster {
                 });
     }
 
-    /** The first sync stores what was written under locks. The second one reports any loss. */
+    /**
+     * Runs a fault while the workloads that share files are stopped. A sync before the fault stores
+     * what was written under locks, and a sync after it reports any loss.
+     */
     private void withoutConflicts(Runnable fault) {
         Runnable sync =
                 () ->
@@ -278,8 +293,9 @@ final class ChaosCluster {
     }
 
     /**
-     * Leaves so little room on a node's disk. A node ends if a write fails before it has noticed
-     * that its reserve is gone. This method then starts the node, as systemd would.
+     * Temporarily leaves only the given free space on a node's disk. A node exits if a write fails
+     * before it has noticed that its reserve is gone. This method then restarts the node, as
+     * systemd would.
      */
     void fill(String node, int freeMib, Duration time) {
         var disks = new ChaosDisks(cluster);
@@ -350,7 +366,7 @@ final class ChaosCluster {
 
     /** Waits until the node is empty, and lets it take chunks again. */
     void endDrain(String node, Background drain) {
-        // The command ends early if the metadata server is killed.
+        // The command exits early if the metadata server is killed.
         if (drain.join(STEP_TIMEOUT).exitCode() != ExitCode.OK) {
             admin("node", "drain", node);
         }
@@ -400,8 +416,8 @@ final class ChaosCluster {
     }
 
     /**
-     * Also waits until all chunks have all replicas, in as many racks as possible, and all packs
-     * all fragments.
+     * Waits until the expected nodes are up, all chunks have all replicas in as many racks as
+     * possible, and all erasure-coded chunks (packs) have all fragments.
      */
     void awaitHealed() {
         var _ =
@@ -430,7 +446,10 @@ final class ChaosCluster {
                 == expectedUp;
     }
 
-    /** Returns the first status that meets the condition. A failed workload ends the wait. */
+    /**
+     * Returns the first status that meets the condition. Throws if a workload fails during the
+     * wait.
+     */
     ClusterReport await(String problem, Predicate<ClusterReport> condition) {
         return await(STEP_TIMEOUT, problem, condition);
     }

@@ -10,13 +10,13 @@ import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.Shell;
 
 /**
- * Runs {@code keelfs} on a cluster. A killed command leaves its temporary files in the run's
- * directory.
+ * Runs {@code keelfs} commands against a cluster. A killed command leaves its temporary files in
+ * the run's directory.
  *
- * @param login the environment of a person's commands; empty: the administrator runs them
+ * @param login the environment of a user's commands, or empty to run them as the administrator
  */
 record ChaosCommands(Cluster cluster, Map<String, String> login) {
-    /** All people have this password. */
+    /** All users have this password. */
     private static final String WITH_PASSWORD = "exec \"$@\" <<<'password of the chaos run'";
 
     Shell.Result run(List<String> arguments) {
@@ -24,7 +24,10 @@ record ChaosCommands(Cluster cluster, Map<String, String> login) {
                 .named("keelfs " + String.join(" ", arguments));
     }
 
-    /** Runs a command that must succeed, and returns its output. The words have no spaces. */
+    /**
+     * Runs a command that must succeed, and returns its output. The arguments are separated by
+     * spaces.
+     */
     String require(String words) {
         return run(List.of(words.split(" "))).orThrow().strip();
     }
@@ -38,8 +41,9 @@ record ChaosCommands(Cluster cluster, Map<String, String> login) {
     }
 
     private List<String> command(List<String> arguments) {
-        // Linux shares the CPU between sessions (sched(7), autogroup), and a JVM would starve in
-        // that of all workloads. Also, Ctrl-C must not reach a mount before its workloads end.
+        // Use a new session, because Linux divides CPU time between sessions (sched(7), autogroup)
+        // and a JVM would starve in the one that all workloads share. Also, Ctrl-C must not reach
+        // a mount before its workloads have stopped.
         var command = new ArrayList<>(List.of("setsid", "bash", "-c", WITH_PASSWORD, "keelfs"));
         command.add(System.getProperty("keelfs.root") + "/scripts/keelfs");
         command.addAll(arguments);

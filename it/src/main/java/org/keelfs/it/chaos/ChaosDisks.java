@@ -5,15 +5,20 @@ import java.util.Map;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.Shell;
 
-/** A tmpfs for each storage node, so that a disk can fill, and its use is known. Needs root. */
+/**
+ * Gives each storage node its own tmpfs, so that a disk can be filled and its usage measured. Needs
+ * root.
+ */
 record ChaosDisks(Cluster cluster) {
-    /** The least room that {@link #fill} can leave. */
+    /** The least free space that {@link #fill} can leave. */
     static final int FULL_MIB = 1;
 
-    /** Only the used part takes memory. Mounts save at close(2) when less than 2 GiB are free. */
+    /**
+     * Only the used part takes memory. Mounts write back at close(2) when less than 2 GiB are free.
+     */
     private static final int SIZE_MIB = 4096;
 
-    /** The cluster unmounts them when it is closed. */
+    /** Mounts the disks. The cluster unmounts them when it is closed. */
     void mount() {
         for (String node : ChaosCluster.NODES) {
             bash(
@@ -25,7 +30,7 @@ record ChaosDisks(Cluster cluster) {
 
     /** Shrinks a disk to what is in use, and this much more. */
     void fill(String node, int freeMib) {
-        // The kernel refuses a size below the use, which may grow meanwhile.
+        // Retry, because the kernel refuses a size below the usage, which may grow concurrently.
         bash(
                 node,
                 "until mount -o remount,size=$(($(df -m --output=used \"$disk\" | tail -1) + %d))M \"$disk\"; do sleep 0.1; done"
@@ -37,7 +42,7 @@ record ChaosDisks(Cluster cluster) {
         bash(node, "mount -o remount,size=%dM \"$disk\"".formatted(SIZE_MIB));
     }
 
-    /** The use of the fullest disk. */
+    /** Returns the used space of the fullest disk. */
     long usedMibMax() {
         return ChaosCluster.NODES.stream()
                 .mapToLong(
@@ -49,7 +54,10 @@ record ChaosDisks(Cluster cluster) {
                 .orElseThrow();
     }
 
-    /** Copies the stores to NODE.kept beside their disks, which end with the cluster. */
+    /**
+     * Copies each store to NODE.kept next to its disk, because the disks disappear with the
+     * cluster.
+     */
     void keep() {
         ChaosCluster.NODES.forEach(
                 node -> bash(node, "[ ! -d \"$disk\" ] || cp -a \"$disk\" \"$disk.kept\""));

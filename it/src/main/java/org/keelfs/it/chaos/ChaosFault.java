@@ -10,8 +10,8 @@ import org.keelfs.it.cluster.Background;
 import org.keelfs.it.cluster.GrayFailure;
 
 /**
- * All faults of a run. A fault begins when all chunks have all replicas. It leaves each chunk a
- * majority of its replicas, and starts again the processes that it has killed.
+ * The faults that a chaos run can inject. A fault begins when all chunks have all their replicas.
+ * It leaves each chunk a majority of its replicas, and restarts the processes that it has killed.
  */
 enum ChaosFault {
     KILL("a node is killed and started again") {

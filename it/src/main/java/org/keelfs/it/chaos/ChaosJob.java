@@ -1,6 +1,6 @@
 package org.keelfs.it.chaos;
 
-/** A workload in its volume. */
+/** A workload together with the volume in which it runs. */
 record ChaosJob(ChaosWorkload workload, ChaosVolume volume) {
     /** The name in messages. */
     String name() {

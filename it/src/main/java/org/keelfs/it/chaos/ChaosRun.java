@@ -21,8 +21,9 @@ import org.keelfs.it.cluster.Shell;
 import org.keelfs.it.cluster.SlowDisks;
 
 /**
- * One run, from the start of its cluster to the clean-up. The main thread does all steps. After a
- * signal, the shutdown hook interrupts the main thread and waits for the clean-up.
+ * One chaos run: starts a cluster and the workloads, injects faults, verifies the data and cleans
+ * up. The main thread performs all steps. After a signal, the shutdown hook interrupts the main
+ * thread and waits for the clean-up.
  */
 final class ChaosRun {
     /** One bug may log the same error thousands of times. */
@@ -114,7 +115,10 @@ final class ChaosRun {
         }
     }
 
-    /** Each fault comes once in a round, in another order each time. Returns their number. */
+    /**
+     * Injects faults in rounds, each of which has every fault once, in a new order. Returns the
+     * number of faults injected.
+     */
     private int injectFaults() throws IOException {
         var random = new Random(options.seed);
         var round = new ArrayList<>(options.named.isEmpty() ? options.faults() : options.named);
@@ -137,7 +141,7 @@ final class ChaosRun {
         return count;
     }
 
-    /** Returns lines for the summary. */
+    /** Stops the workloads and runs the final checks. Returns lines for the summary. */
     private String check() throws IOException, InterruptedException {
         steps.note("the faults end");
         workers.stop();
@@ -259,14 +263,15 @@ final class ChaosRun {
         try {
             cluster.resume(part);
         } catch (AssertionError _) {
-            // The process has ended meanwhile.
+            // The process has already exited.
         }
     }
 
     /** Prints the result, and removes the directory unless the user wants to keep it. */
     private void report(String summary, List<String> failures) {
         if (signalled) {
-            // Ctrl-C has also ended the commands of the workloads. That is no failure of Keelfs.
+            // Ctrl-C has also terminated the workloads' commands, so their errors are not Keelfs
+            // failures.
             System.err.println("chaos: interrupted");
         } else if (failures.isEmpty()) {
             System.out.print(summary);

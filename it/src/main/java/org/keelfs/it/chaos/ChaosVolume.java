@@ -9,8 +9,8 @@ import org.keelfs.it.cluster.Cluster;
 /**
  * A volume that workloads use.
  *
- * @param mounts those of the workloads, and then the fresh one for the last check
- * @param login the environment of its owner's commands; empty: the administrator runs them
+ * @param mounts the workloads' mount points, followed by the fresh one for the final check
+ * @param login the environment of its owner's commands, or empty to run them as the administrator
  */
 record ChaosVolume(String name, List<Path> mounts, Map<String, String> login) {
     /** The volume that {@code scripts/up} makes. */

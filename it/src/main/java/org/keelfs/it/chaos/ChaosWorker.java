@@ -9,10 +9,11 @@ import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.Shell;
 
 /**
- * The access of one workload to one mount. Used by one thread.
+ * Runs the commands of one workload on one mount. Used by one thread.
  *
- * <p>Only child processes touch a mount. If this JVM had a file open there, each new child would
- * close its copy of the descriptor. That flush may wait for the server that the child is to start.
+ * <p>Only child processes access a mount. If this JVM had a file open there, each new child would
+ * close its copy of the descriptor, and the resulting flush could wait for the very server that the
+ * child is meant to start.
  */
 final class ChaosWorker {
     private final Cluster cluster;
@@ -42,7 +43,7 @@ final class ChaosWorker {
         return path(mount, name);
     }
 
-    /** The same file through the next mount. */
+    /** Returns the path of a file in the workload's directory, through the next mount. */
     String otherPath(String name) {
         return path(mount % ChaosCluster.MOUNTS + 1, name);
     }
@@ -93,7 +94,7 @@ final class ChaosWorker {
         return job.volume().name();
     }
 
-    /** The time of the slowest command so far. Any thread may ask. */
+    /** Returns the duration of the slowest command so far. May be called from any thread. */
     Duration longestCall() {
         return Duration.ofNanos(longestNs);
     }

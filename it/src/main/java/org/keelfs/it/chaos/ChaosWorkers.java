@@ -16,7 +16,7 @@ import java.util.concurrent.locks.ReentrantReadWriteLock;
 
 /** The threads that repeat the rounds of the workloads. Used by the main thread. */
 final class ChaosWorkers {
-    /** A call that takes longer after the faults counts as hung. */
+    /** Once the faults have stopped, a call that takes longer than this is considered hung. */
     static final Duration CALL_TIMEOUT = Duration.ofSeconds(90);
 
     private record Running(ChaosJob job, ChaosWorker worker, AtomicInteger rounds, Thread thread) {}
@@ -78,7 +78,7 @@ final class ChaosWorkers {
             Throwable failure = firstFailure.get(time.toMillis(), TimeUnit.MILLISECONDS);
             throw new AssertionError(failure.getMessage(), failure);
         } catch (TimeoutException _) {
-            // All workloads are well.
+            // No workload has failed.
         } catch (InterruptedException | ExecutionException e) {
             throw new AssertionError("interrupted", e);
         }

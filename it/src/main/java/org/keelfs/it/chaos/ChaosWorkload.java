@@ -5,8 +5,9 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * A program that uses the file system during the faults, and checks its data. One thread for each
- * mount calls {@link #round}. A workload reports a loss with an {@link AssertionError}.
+ * A workload that uses the file system while faults are injected, and verifies its own data. One
+ * thread for each mount calls {@link #round}. A workload reports data loss with an {@link
+ * AssertionError}.
  */
 interface ChaosWorkload {
     /** The name in messages. */
@@ -17,14 +18,14 @@ interface ChaosWorkload {
         return "verified";
     }
 
-    /** The pause between two rounds. The servers need the same cores. */
+    /** The pause between two rounds, which leaves CPU time for the servers on the same cores. */
     default Duration pause() {
         return Duration.ofSeconds(1);
     }
 
     /**
-     * Whether several mounts use the same files. Such a workload waits while a mount is silent: it
-     * would miss or lose unsynced changes by design.
+     * Whether several mounts use the same files. Such a workload is held back while a mount is
+     * unreachable, because by design it would miss or lose unsynced changes.
      */
     default boolean sharesFiles() {
         return true;

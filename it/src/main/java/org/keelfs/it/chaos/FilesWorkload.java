@@ -103,8 +103,9 @@ final class FilesWorkload implements ChaosWorkload {
     }
 
     /**
-     * Keeps a wrong file, and reports its attributes. Another inode than on the other mount, or an
-     * inode without links, means that the kernel has used an old name.
+     * Compares a file with its local copy. On a mismatch, saves the file and reports its
+     * attributes. An inode that differs from the other mount's, or has no links, means that the
+     * kernel used a stale directory entry.
      */
     private void compare(ChaosWorker worker, String file) {
         String path = worker.path(file);

@@ -10,15 +10,15 @@ import org.keelfs.cli.output.ExitCode;
 import org.keelfs.it.cluster.Shell;
 
 /**
- * Packs the files of the other workloads while they use them. Those workloads check the bytes. A
- * run may fail while nodes or servers do.
+ * Converts the files of the other workloads to erasure-coded chunks (packs) while they are in use.
+ * Those workloads verify the data. A packing run is allowed to fail during node or server faults.
  */
 final class PackWorkload implements ChaosWorkload {
     /** The code 2+2 survives the loss of a rack, and leaves a node free for a rebuild. */
     private static final String RULE =
             "pack rule / --after 0s --parity 2+2 --lz4 --min-size 64K --dedup --volume ";
 
-    /** Nodes that a whole pack needs. */
+    /** The number of nodes that a complete pack needs. */
     static final int FRAGMENTS = 4;
 
     private static final List<Integer> ALLOWED =
@@ -71,7 +71,7 @@ final class PackWorkload implements ChaosWorkload {
 
     @Override
     public void check(ChaosWorker fresh, List<Integer> rounds) throws IOException {
-        // No fault excuses a failure now. The other workloads read the packs.
+        // No fault is active, so this run must succeed. The other workloads read the packs.
         pack(fresh, List.of(ExitCode.OK));
         if (packedChunks.get() == 0) {
             throw fresh.failure("no chunk was packed");

@@ -15,8 +15,9 @@ import java.util.stream.Collectors;
 import org.keelfs.it.cluster.Shell;
 
 /**
- * Finds processes that keep growing. A JVM grows at first, so a resource must grow from the first
- * third of a process's samples to the second, and again to the last. Used by one thread.
+ * Detects resource leaks by finding processes that keep growing. Because every JVM grows at first,
+ * a resource is reported only if it grows from the first third of a process's samples to the
+ * second, and again to the last. Used by one thread.
  */
 final class ProcessGrowth {
     /** Each third has at least three samples, so its median ignores one peak. */
@@ -34,17 +35,21 @@ final class ProcessGrowth {
 
     /** The measured resources. */
     enum Resource {
-        /** The histogram follows a full collection. In its own session, jcmd does not starve. */
+        /**
+         * The histogram is taken after a full collection. jcmd runs in its own session so that it
+         * is not starved of CPU time.
+         */
         LIVE_HEAP(
                 "MiB of live heap",
                 8,
                 "setsid -w \"$JAVA_HOME/bin/jcmd\" -J-XX:TieredStopAtLevel=1 $pid GC.class_histogram"),
-        /** Without mapped files, which the kernel can take back. */
+        /** Resident memory without mapped files, which the kernel can reclaim. */
         MEMORY("MiB of memory", 64, "awk '/^RssAnon/ { print int($2 / 1024) }' /proc/$pid/status"),
         THREADS("threads", 8, "ls /proc/$pid/task | wc -l"),
         /**
-         * All but the {@link #TABLE_FILES}. A deleted table file that stays open counts here. The
-         * listing fails for a descriptor that is closed meanwhile; an empty one fails the grep.
+         * All descriptors except the {@link #TABLE_FILES}. A deleted table file that stays open is
+         * counted here. Errors of the listing are ignored because a descriptor may be closed
+         * concurrently; an empty listing fails the grep.
          */
         DESCRIPTORS(
                 "file descriptors",

@@ -4,7 +4,10 @@ import java.time.Duration;
 import java.util.List;
 import org.keelfs.it.cluster.Shell;
 
-/** Fills a directory up to its quota, and empties it. The quota of one busy mount is exact. */
+/**
+ * Fills a directory up to its quota, and empties it again. Checks that the quota is enforced
+ * exactly when only one mount writes.
+ */
 final class QuotaWorkload implements ChaosWorkload {
     private static final int LIMIT_MIB = 4;
 
@@ -42,7 +45,7 @@ final class QuotaWorkload implements ChaosWorkload {
             throw worker.failure("the quota has not ended the writes: " + result);
         }
         worker.call("sync", file);
-        // The bytes that the writes have accepted are stored.
+        // All data that the writes accepted must have been stored.
         String compare = "yes \"$2\" | head -c %dM | cmp - \"$1\"".formatted(LIMIT_MIB);
         worker.call("bash", "-c", compare, "compare", worker.otherPath("full"), "round " + round);
         worker.call("rm", file);

@@ -7,7 +7,8 @@ import org.keelfs.cli.output.ExitCode;
 import org.keelfs.it.cluster.Shell;
 
 /**
- * Gives a private volume new keys while its mounts write. The command may fail while servers do.
+ * Rotates the keys of a private volume while its mounts write. The command is allowed to fail
+ * during server faults.
  */
 final class RekeyWorkload implements ChaosWorkload {
     private static final List<Integer> ALLOWED = List.of(ExitCode.FAILURE, ExitCode.UNREACHABLE);
@@ -42,7 +43,8 @@ final class RekeyWorkload implements ChaosWorkload {
 
     @Override
     public void check(ChaosWorker fresh, List<Integer> rounds) {
-        // No fault excuses a failure now. The other workloads read what each key has encrypted.
+        // No fault is active, so this must succeed. The other workloads read the data encrypted
+        // under each key.
         fresh.keelfs(List.of("volume", "rekey", fresh.volume())).orThrow();
     }
 

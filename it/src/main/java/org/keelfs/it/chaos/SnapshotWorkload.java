@@ -12,11 +12,15 @@ import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.Shell;
 
 /**
- * Takes, checks and deletes snapshots beside the other workloads. The first mount's thread does all
- * rounds. A command may fail while nodes or servers do, but no read of a snapshot may.
+ * Takes, verifies and deletes snapshots while the other workloads run. The first mount's thread
+ * runs all rounds. A command is allowed to fail during node or server faults, but a read of a
+ * snapshot must never fail.
  */
 final class SnapshotWorkload implements ChaosWorkload {
-    /** One of these goes for each new one. Its rows are dropped, or move to the older one. */
+    /**
+     * The number of snapshots to keep. One is deleted for each new one, so that its rows are
+     * dropped or move to the older one.
+     */
     private static final int KEPT_MAX = 2;
 
     private static final String PREFIX = "round";
@@ -25,8 +29,8 @@ final class SnapshotWorkload implements ChaosWorkload {
             List.of(ExitCode.OK, ExitCode.FAILURE, ExitCode.IN_USE, ExitCode.UNREACHABLE);
 
     /**
-     * Checks that the snapshot $1 of round $2 is one moment, and prints the checksums of its files.
-     * The last line of the log may be a write that no fsync had covered.
+     * Checks that the snapshot $1 of round $2 shows a single point in time, and prints the
+     * checksums of its files. The last line of the log may be a write that no fsync had covered.
      */
     private static final String CHECK =
             """
@@ -104,7 +108,10 @@ final class SnapshotWorkload implements ChaosWorkload {
         }
     }
 
-    /** The other mount reads the new snapshot, after a later change. */
+    /**
+     * Takes a snapshot, changes the marker file again, and then reads the snapshot through the
+     * other mount.
+     */
     private Shell.Result take(ChaosWorker worker, int round) {
         String name = PREFIX + round;
         mark(worker, Integer.toString(round));
@@ -158,7 +165,7 @@ final class SnapshotWorkload implements ChaosWorkload {
         }
     }
 
-    /** Also deletes its snapshots. */
+    /** Verifies the remaining snapshots, and deletes them. */
     @Override
     public void check(ChaosWorker fresh, List<Integer> rounds) {
         kept.keySet().forEach(name -> compare(fresh, name));

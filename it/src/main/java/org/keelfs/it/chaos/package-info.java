@@ -1,6 +1,7 @@
 /**
- * The program behind {@code scripts/chaos}: workloads check their data on a real cluster while its
- * servers fail. {@code ChaosFault} lists the faults, and {@code ChaosRun} lists the workloads.
+ * Implements {@code scripts/chaos}, in which workloads verify their data on a real cluster while
+ * faults are injected into its servers. {@code ChaosFault} lists the faults, and {@code ChaosRun}
+ * lists the workloads.
  */
 @NullMarked
 package org.keelfs.it.chaos;

@@ -9,7 +9,11 @@ import org.keelfs.it.history.ObjectChecker;
 import org.keelfs.it.history.RecordedCall;
 import org.keelfs.it.history.RegisterModel;
 
-/** The calls of all clients with their answers. Logical times never tie. Confined to one thread. */
+/**
+ * Records the sector reads and writes of all clients with their results, so that they can be
+ * checked for linearizability. Snapshots are checked against the same history. Every event gets a
+ * distinct logical time. Confined to one thread.
+ */
 public final class History {
     private final TreeMap<Integer, List<SectorAccess>> bySector = new TreeMap<>();
     private final TreeMap<Integer, TreeMap<Long, Long>> openedAt = new TreeMap<>();
@@ -40,7 +44,7 @@ public final class History {
         operation.epoch = epoch;
     }
 
-    /** The write's bytes are sent by a session that the server has ended. */
+    /** Records that the write was sent by a session that the server had already evicted. */
     public void sentAfterEviction(SectorAccess operation) {
         operation.evicted = true;
     }
@@ -51,20 +55,20 @@ public final class History {
         return volumeSnapshots.getLast();
     }
 
-    /** The write is answered. */
+    /** Records that the write was acknowledged. */
     public void done(SectorAccess write) {
         end(write, SectorAccess.Status.DONE);
     }
 
-    /** The read is answered with this value. */
+    /** Records that the read returned this value. */
     public void done(SectorAccess read, long value) {
         read.value = value;
         end(read, SectorAccess.Status.DONE);
     }
 
     /**
-     * Answered with an error that leaves the outcome open. A write that was never sent had no
-     * effect.
+     * Records an error that leaves the operation's outcome unknown. A write that was never sent had
+     * no effect.
      */
     public void unknown(SectorAccess operation) {
         boolean open = operation.write && operation.epoch > 0;
@@ -99,7 +103,8 @@ public final class History {
 
     /**
      * Checks every sector for strict linearizability: a write of unknown outcome that is not part
-     * of the next opened epoch never happened. Returns a picture of the failure, or null.
+     * of the next opened epoch never happened. Returns a description of the violation, or null if
+     * there is none.
      */
     public @Nullable String check() {
         for (var entry : bySector.entrySet()) {
@@ -132,7 +137,10 @@ public final class History {
         return ObjectChecker.check(new RegisterModel(0L), calls, 1) == null;
     }
 
-    /** Whether reads of all sectors at one moment of the snapshot could have got its values. */
+    /**
+     * Returns whether reading all sectors at a single instant during the snapshot could have
+     * returned its values.
+     */
     private boolean isOneCut(Cut snapshot) {
         for (long at = snapshot.endedAt; at >= snapshot.begunAt; at--) {
             int sector = 0;
@@ -204,7 +212,7 @@ public final class History {
         return text.append("  opened (epoch=time): ").append(openings(sector)).toString();
     }
 
-    /** Number of operations that were answered. */
+    /** Returns the number of operations that completed successfully. */
     public int answered() {
         int count = 0;
         for (var operations : bySector.values()) {

@@ -7,14 +7,14 @@ package org.keelfs.it.check;
 public final class SectorAccess {
     /** How the operation ended. */
     public enum Status {
-        /** Answered. */
+        /** Completed successfully. */
         DONE,
         /**
-         * Never answered, or answered with an error that leaves it open: the operation may have
-         * happened.
+         * No reply arrived, or an error left the outcome unknown: the operation may have taken
+         * effect.
          */
         UNKNOWN,
-        /** Certainly without effect, or a read without an answer. */
+        /** Certainly had no effect, or was a read that returned no value. */
         VOID
     }
 
@@ -29,7 +29,7 @@ public final class SectorAccess {
     /** Operation epoch of a write's last attempt; 0 before it was first sent. */
     long epoch;
 
-    /** Whether a write was sent by a session that the server had ended. */
+    /** Whether a write was sent by a session that the server had already evicted. */
     boolean evicted;
 
     SectorAccess(int client, int sector, boolean write, long value, long invokedAt) {

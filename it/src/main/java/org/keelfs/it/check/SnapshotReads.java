@@ -7,7 +7,10 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
 
-/** The values that the reads of one snapshot of a volume have shown. Confined to one thread. */
+/**
+ * Records the values read from one volume snapshot, and checks that they never change and are
+ * consistent with the history of writes. Confined to one thread.
+ */
 public final class SnapshotReads {
     private final int number;
     private final long askedAt;
@@ -20,7 +23,10 @@ public final class SnapshotReads {
         this.madeAt = madeAt;
     }
 
-    /** A read is answered. All reads of a sector agree, also after the snapshot's deletion. */
+    /**
+     * Records the result of a read. All reads of a sector must agree, even after the snapshot is
+     * deleted.
+     */
     public void onRead(int sector, long value) {
         long first = values.computeIfAbsent(sector, _ -> value);
         Invariant.check(
@@ -33,10 +39,11 @@ public final class SnapshotReads {
     }
 
     /**
-     * The snapshot has no write that began after it was made. It has each write that was
-     * acknowledged before it was asked for, or before one of its own writes began.
+     * Checks that the snapshot contains no write that began after it was taken. It must contain
+     * every write that was acknowledged before the snapshot was requested, or before one of the
+     * writes that it contains began.
      *
-     * @return the broken promise, or null
+     * @return a description of the violation, or null if there is none
      */
     @Nullable String check(Map<Integer, List<SectorAccess>> bySector) {
         long completeAt = askedAt;

@@ -1,4 +1,4 @@
-/** Histories of sectors, and whether they are linearizable. */
+/** Records the history of reads and writes of sectors, and checks that it is linearizable. */
 @NullMarked
 package org.keelfs.it.check;
 

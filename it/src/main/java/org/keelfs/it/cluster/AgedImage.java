@@ -8,8 +8,8 @@ import java.nio.file.StandardOpenOption;
 import java.util.Set;
 
 /**
- * Files as a database or a guest leaves them: no two neighbouring sectors were written together.
- * Each sector has its number within its chunk.
+ * Writes and verifies files that are fragmented as a database or a virtual machine leaves them: no
+ * two adjacent sectors were written together. Each sector contains its number within its chunk.
  */
 public final class AgedImage {
     /** Sectors of a chunk of the default size. */

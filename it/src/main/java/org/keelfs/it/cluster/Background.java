@@ -7,7 +7,7 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
-/** A command that runs beside a test. */
+/** A command that runs concurrently with a test. */
 public final class Background implements AutoCloseable {
     private final FutureTask<Shell.Result> task;
 
@@ -16,7 +16,7 @@ public final class Background implements AutoCloseable {
         var _ = Thread.ofVirtual().name("background").start(task);
     }
 
-    /** Waits for its end. */
+    /** Waits for the command to finish. */
     public Shell.Result join(Duration timeout) {
         try {
             return task.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
@@ -28,7 +28,7 @@ public final class Background implements AutoCloseable {
         }
     }
 
-    /** Ends the command if it still runs. */
+    /** Terminates the command if it is still running. */
     @Override
     public void close() {
         boolean _ = task.cancel(true);

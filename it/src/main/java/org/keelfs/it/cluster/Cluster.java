@@ -20,9 +20,10 @@ import org.keelfs.metadata.MetadataConfig;
 import org.keelfs.node.StorageNodeConfig;
 
 /**
- * A cluster of real processes with real mounts. {@code scripts/up} makes it in a directory of its
- * own, and {@link #close()} removes it, whatever state it is in. Parts have the names of their
- * configuration: {@code metadata1}, {@code node2}, {@code mount1}.
+ * A test cluster of real processes with real mounts. {@code scripts/up} creates it in its own
+ * directory, and {@link #close()} tears it down, whatever state it is in. Each process is called a
+ * part, and is named after its configuration file: {@code metadata1}, {@code node2}, {@code
+ * mount1}.
  *
  * <p>The processes run from the jars of this build, with the caches of {@code scripts/train} if
  * there are any. Without jars (Maven's phase {@code test}) they run from the class path of this
@@ -99,7 +100,7 @@ public final class Cluster implements AutoCloseable {
         environment.put("KEELFS_CLASSPATH", classPath(root));
         environment.put("JAVA_HOME", System.getProperty("java.home", ""));
         environment.put("KEELFS_JVM_FLAGS", ASSERTIONS + (builder.optimized ? "" : QUICK_START));
-        // Scripts such as chaos must not train beside other tests.
+        // Scripts such as chaos must not run scripts/train while other tests are running.
         environment.put("KEELFS_TRAIN", "off");
     }
 
@@ -144,7 +145,7 @@ public final class Cluster implements AutoCloseable {
             return this;
         }
 
-        /** The servers listen where the far side of this network reaches them. */
+        /** Makes the servers listen on an address that the far side of this network can reach. */
         public Builder reachableFrom(FarNetwork network) {
             return setting("host", network.address(1)).setting("metadata-host", network.address(1));
         }
@@ -161,7 +162,10 @@ public final class Cluster implements AutoCloseable {
             return this;
         }
 
-        /** Runs when the JVM ends before {@code close}, and before the processes are killed. */
+        /**
+         * Sets an action to run if the JVM exits before {@code close}. It runs before the processes
+         * are killed.
+         */
         public Builder beforeExit(Runnable action) {
             beforeExit = action;
             return this;
@@ -179,9 +183,7 @@ public final class Cluster implements AutoCloseable {
             return this;
         }
 
-        /**
-         * Mounts are compiled as in production, by C2 too. For tests of what threads do at once.
-         */
+        /** Enables the C2 compiler for mounts, as in production. For concurrency tests. */
         public Builder optimized() {
             optimized = true;
             return this;
@@ -304,7 +306,7 @@ public final class Cluster implements AutoCloseable {
 
     /**
      * Starts one more mount in another network, and returns its mount point when it is mounted.
-     * {@code up} does not know this mount; {@code down} ends it with the others.
+     * {@code up} does not know this mount, but {@code down} stops it with the others.
      *
      * @param part its name, for example mount2
      * @param options as for {@code keelfs mount -o}
@@ -345,14 +347,14 @@ public final class Cluster implements AutoCloseable {
                 .orThrow();
     }
 
-    /** Saves, unmounts and stops everything. */
+    /** Flushes, unmounts and stops everything. */
     public Shell.Result tryDown(String... more) {
         var arguments = new ArrayList<>(List.of("--dir", directory.toString()));
         arguments.addAll(List.of(more));
         return script("down", arguments, DOWN_TIMEOUT);
     }
 
-    /** Saves, unmounts and stops everything. Fails with the whole output. */
+    /** Flushes, unmounts and stops everything. A failure includes the whole output. */
     public String down(String... more) {
         return tryDown(more).orThrow();
     }
@@ -377,8 +379,8 @@ public final class Cluster implements AutoCloseable {
     }
 
     /**
-     * Runs {@code scripts/keelfs} while the caller continues. The script ends with the cluster at
-     * the latest.
+     * Runs {@code scripts/keelfs} in the background. If it is still running when the cluster is
+     * closed, it is terminated.
      */
     public Background background(String... arguments) {
         var command = new ArrayList<String>();
@@ -428,8 +430,8 @@ public final class Cluster implements AutoCloseable {
     }
 
     /**
-     * Stops a part with SIGSTOP: its connections stay open, but it answers nothing. Returns when
-     * all its threads stand still.
+     * Stops a part with SIGSTOP, so that its connections stay open but it does not respond. Returns
+     * when all its threads have stopped.
      */
     public void pause(String part) {
         signal(part, "STOP");
@@ -446,8 +448,9 @@ public final class Cluster implements AutoCloseable {
     }
 
     /**
-     * The state follows the name in brackets (proc(5)). A thread that notifies the kernel may wait
-     * there (D) for an answer of its own stopped mount. It stops before it returns.
+     * Returns whether a thread has stopped. Its state follows the name in parentheses (proc(5)). A
+     * thread that notifies the kernel may block there (state D), waiting for a reply from its own
+     * stopped mount. It is treated as stopped, because it stops before it returns.
      */
     private static boolean isStopped(Path stat) {
         try {
@@ -456,7 +459,7 @@ public final class Cluster implements AutoCloseable {
             return line.startsWith(") T", at)
                     || (line.startsWith(") D", at) && line.contains("(fuse-n"));
         } catch (IOException _) {
-            return true; // The process has ended meanwhile.
+            return true; // The process has already exited.
         }
     }
 
@@ -465,7 +468,7 @@ public final class Cluster implements AutoCloseable {
         signal(part, "CONT");
     }
 
-    /** Asks a part to stop in order. Returns when it is gone. */
+    /** Asks a part to shut down cleanly, and waits until it has exited. */
     public void stop(String part) {
         signal(part, "TERM");
         await(Duration.ofSeconds(60), part + " to be gone", () -> pid(part).isEmpty());
@@ -555,11 +558,14 @@ public final class Cluster implements AutoCloseable {
         try {
             Runtime.getRuntime().removeShutdownHook(atExit);
         } catch (IllegalStateException _) {
-            // The JVM is ending, and the hook runs already.
+            // The JVM is shutting down, and the hook is already running.
         }
     }
 
-    /** A broken rule is a bug, even if the test did not notice it. */
+    /**
+     * Fails if a log reports a violated invariant, which is a bug even if the test did not notice
+     * it.
+     */
     private void checkInvariants() {
         if (!Files.isDirectory(directory.resolve("log"))) {
             return;
@@ -577,7 +583,7 @@ public final class Cluster implements AutoCloseable {
         }
     }
 
-    /** Last resort: kills processes and removes mounts. Also runs when the JVM ends early. */
+    /** Kills processes and removes mounts as a last resort. Also runs if the JVM exits early. */
     private void endEverything() {
         if (Files.isDirectory(directory.resolve("conf"))) {
             for (String part : parts()) {

@@ -6,7 +6,10 @@ import java.nio.file.OpenOption;
 public final class DirectIo {
     private DirectIo() {}
 
-    /** The option by its name: every JDK has its class, but javac warns of it. */
+    /**
+     * Returns the O_DIRECT option. It is looked up by name because javac warns about its class,
+     * although every JDK has it.
+     */
     public static OpenOption option() {
         try {
             Class<?> options = Class.forName("com.sun.nio.file.ExtendedOpenOption");

@@ -185,7 +185,10 @@ public final class FarNetwork implements AutoCloseable {
         return address;
     }
 
-    /** First words of a command that runs on the far side. Files and mounts are the same there. */
+    /**
+     * Returns the command prefix that runs a command on the far side, which sees the same files and
+     * mounts.
+     */
     public List<String> enter() {
         return enter(name, "far");
     }
@@ -249,9 +252,9 @@ public final class FarNetwork implements AutoCloseable {
     }
 
     /**
-     * Changes the far side's line. Connections go on, and {@link #reconnect} does not undo this.
-     * The servers reach each other at full speed. A delay or a loss needs the packages
-     * vde-wirefilter and vdeplug, and restarts the counters.
+     * Changes the rate, delay and loss of the far side's link. Connections survive, and {@link
+     * #reconnect} does not undo the change. The servers still reach each other at full speed. Delay
+     * or loss requires the packages vde-wirefilter and vdeplug, and resets the counters.
      */
     public void shape(LineShape shape) {
         if (hasWirefilter || shape.needsWirefilter()) {
@@ -307,7 +310,7 @@ public final class FarNetwork implements AutoCloseable {
     }
 
     /**
-     * Waits until the line is almost idle for an interval. The third replica of a write may be
+     * Waits until the link is almost idle for one interval. The third replica of a write may lag
      * behind the majority.
      */
     public void awaitQuiet(Duration interval) {

@@ -6,7 +6,7 @@ public enum GrayFailure {
     SYNCS_OF_1200_MS(1_200, 0),
     HUNG_SYNCS(SlowDisks.FOR_EVER_MS, 0),
     HUNG_READS(0, SlowDisks.FOR_EVER_MS),
-    /** A third of the packets in each direction. Needs separate servers, and nft(8). */
+    /** Drops a third of the packets in each direction. Needs separate servers, and nft(8). */
     PACKET_LOSS(0, 0);
 
     private final int syncMs;

@@ -7,8 +7,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Several hosts on one switch: each has a host name, an address and ports of its own. They share
- * the files of this host. Needs root, iproute2 and util-linux. Used by one thread at a time.
+ * Simulates several hosts on one switch with network namespaces. Each has its own host name,
+ * address and ports, but all share the files of this host. Needs root, iproute2 and util-linux.
+ * Used by one thread at a time.
  *
  * <p>Host K is at 198.19.N.K, from the range that RFC 2544 reserves for tests. N is part of the
  * names of the network namespaces, so two runs never take the same number.
@@ -62,7 +63,7 @@ public final class HostNamespaces implements AutoCloseable {
                 .orThrow();
     }
 
-    /** First words of a command that runs on a host, from 1. */
+    /** Returns the command prefix that runs a command on a host. Hosts are numbered from 1. */
     public List<String> enter(int host) {
         return FarNetwork.enter(PREFIX + number + "-" + host, "host" + host);
     }
@@ -93,7 +94,7 @@ public final class HostNamespaces implements AutoCloseable {
         run("ip -n %s%d link set dev port%d %s".formatted(PREFIX, number, host, state)).orThrow();
     }
 
-    /** The switch drops a third of the packets from and to a host, or ends that. */
+    /** Sets whether the switch drops a third of the packets from and to a host. */
     void setLossy(int host, boolean lossy) {
         String rules =
                 !lossy
@@ -120,7 +121,7 @@ public final class HostNamespaces implements AutoCloseable {
         try {
             Runtime.getRuntime().removeShutdownHook(atExit);
         } catch (IllegalStateException _) {
-            // The JVM is ending, and the hook runs already.
+            // The JVM is shutting down, and the hook is already running.
         }
     }
 

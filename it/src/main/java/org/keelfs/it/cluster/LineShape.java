@@ -1,11 +1,11 @@
 package org.keelfs.it.cluster;
 
 /**
- * The properties of the line of a {@link FarNetwork}, the same in both directions.
+ * The properties of the link of a {@link FarNetwork}, which apply to both directions.
  *
- * @param megabitsPerSecond with all headers; 0 for no limit
- * @param roundTripMs is added to the time in the queues
- * @param lossPercent of the packets in each direction
+ * @param megabitsPerSecond the rate including all headers, or 0 for no limit
+ * @param roundTripMs the delay that is added to the queueing time
+ * @param lossPercent the share of packets lost in each direction
  */
 public record LineShape(int megabitsPerSecond, int roundTripMs, int lossPercent) {
     /** As fast as the CPU allows. */

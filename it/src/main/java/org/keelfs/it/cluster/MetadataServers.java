@@ -36,9 +36,9 @@ import org.keelfs.wire.proto.MetadataProto.StatusRequest;
 import org.rocksdb.RocksDBException;
 
 /**
- * The metadata servers of a {@link Cluster}, as a group. This class asks each server directly, so
- * the answers do not depend on how commands find the leader. {@link Cluster} kills, pauses and
- * stops a server by its name. Used by one thread at a time.
+ * Observes and controls the metadata servers of a {@link Cluster} as a group. This class queries
+ * each server directly, so that the results do not depend on how commands find the leader. Use
+ * {@link Cluster} to kill, pause or stop a server by name. Used by one thread at a time.
  */
 public final class MetadataServers {
     /** An election takes seconds. The rest is for starts of JVMs on a busy host. */
@@ -53,12 +53,14 @@ public final class MetadataServers {
     private final Cluster cluster;
     private final int count;
 
-    /** Null: all servers run in the network of this process. */
+    /**
+     * The servers' network namespaces, or null if all servers run in the network of this process.
+     */
     private final @Nullable ServerHosts hosts;
 
     private @Nullable RpcTransport transport;
 
-    /** A server that takes calls. */
+    /** A server that accepts requests. */
     private record Leader(String name, FindLeaderReply view) {}
 
     MetadataServers(Cluster cluster, int count, @Nullable ServerHosts hosts) {
@@ -77,20 +79,22 @@ public final class MetadataServers {
                 : List.of("--metadata", Integer.toString(count));
     }
 
-    /** First words of the command that starts a part. */
+    /** Returns the prefix of the command that starts a part. */
     List<String> enter(String part) {
         return hosts == null ? List.of() : hosts.enter(part);
     }
 
     /**
-     * Drops all packets from and to a server or a node, or ends that. Needs {@code
+     * Sets whether all packets from and to a server or a node are dropped. Needs {@code
      * separateServers}.
      */
     public void setCutOff(String name, boolean cutOff) {
         Objects.requireNonNull(hosts, "the servers share one network").setCutOff(name, cutOff);
     }
 
-    /** Cuts all mounts and commands off from all servers, or ends that. Needs separate servers. */
+    /**
+     * Sets whether all mounts and commands are cut off from all servers. Needs separate servers.
+     */
     public void setClientsCutOff(boolean cutOff) {
         Objects.requireNonNull(hosts, "the servers share one network").setClientsCutOff(cutOff);
     }
@@ -99,12 +103,15 @@ public final class MetadataServers {
         Objects.requireNonNull(hosts, "the servers share one network").setLossy(name, lossy);
     }
 
-    /** Waits until a server takes calls, and returns its name. */
+    /** Waits until a server accepts requests as the leader, and returns its name. */
     public String leader() {
         return awaitLeader("a leader", _ -> true).name();
     }
 
-    /** Waits until another server than this one takes calls, and returns its name. */
+    /**
+     * Waits until a server other than the given one accepts requests as the leader, and returns its
+     * name.
+     */
     public String leaderAfter(String old) {
         return awaitLeader("a leader after " + old, leader -> !leader.name().equals(old)).name();
     }
@@ -122,7 +129,7 @@ public final class MetadataServers {
         return members().stream().filter(name -> !name.equals(leader)).toList();
     }
 
-    /** Starts a server that has ended, and waits until all members have caught up. */
+    /** Restarts a server that has exited, and waits until all members have caught up. */
     public void start(String name) {
         cluster.startServer(name);
         var _ = await(name + " to answer", () -> view(name));
@@ -155,8 +162,8 @@ public final class MetadataServers {
     }
 
     /**
-     * Fails unless all members have the same rows. Programs must be quiet. The servers run on, so
-     * the comparison is repeated until it meets a moment without a commit.
+     * Fails unless all members have the same rows. Applications must be idle. The servers keep
+     * running, so the comparison is repeated until it finds a moment without a commit.
      */
     public void assertEqualTables() {
         awaitCaughtUp();
@@ -217,7 +224,8 @@ public final class MetadataServers {
             String name, Rpc<?, ?> method, MessageLite request, Parser<M> parser) {
         String host = ConfigFiles.setting(cluster.config(name), "host");
         int port = Integer.parseInt(ConfigFiles.setting(cluster.config(name), "port"));
-        // A connection that fails costs much more than this look, and writes a line to the log.
+        // Check the port first, because a failed connection costs much more and writes a line to
+        // the log.
         if (!ConfigFiles.isTaken(host, port)) {
             return Optional.empty();
         }

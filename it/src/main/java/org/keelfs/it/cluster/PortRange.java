@@ -7,9 +7,9 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 
 /**
- * Loopback ports for one cluster. Clusters of tests run side by side, and none may take the port of
- * another cluster's killed server. A socket on the lowest port reserves the range against all
- * processes.
+ * Reserves a range of loopback ports for one test cluster. Test clusters run in parallel, and none
+ * may take the port of a killed server of another cluster. A socket bound to the lowest port
+ * reserves the range against all processes.
  */
 final class PortRange implements AutoCloseable {
     /** The ranges lie below the ports that {@code scripts/up} chooses by itself. */

@@ -36,7 +36,7 @@ public final class Shell {
             return output;
         }
 
-        /** The same result with another name of the command in messages. */
+        /** Returns a copy of this result that shows the command under another name in messages. */
         public Result named(String name) {
             return new Result(name, exitCode, output, errors);
         }
@@ -58,7 +58,7 @@ public final class Shell {
         }
     }
 
-    /** Runs a bash script behind {@code set -euo pipefail}. */
+    /** Runs a bash script with {@code set -euo pipefail} in effect. */
     public static Result bash(
             Path directory, Map<String, String> environment, String script, Duration timeout) {
         return run(

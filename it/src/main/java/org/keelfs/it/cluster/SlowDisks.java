@@ -25,14 +25,14 @@ public record SlowDisks(Cluster cluster) {
         cluster.environment().put("LD_PRELOAD", directory().resolve("slow.so").toString());
     }
 
-    /** Each sync and each read of a part's store take so much longer from now on. */
+    /** Adds the given delays to every later sync and read of the store of the named process. */
     public void delay(String part, int syncMs, int readMs) {
         bash(
                 "echo %2$d >\"$d/%1$s.yaml.sync\"; echo %3$d >\"$d/%1$s.yaml.read\""
                         .formatted(part, syncMs, readMs));
     }
 
-    /** All disks are quick again, and hung calls go on. */
+    /** Removes all delays, so that hung calls continue. */
     public void heal() {
         bash("rm -f \"$d\"/*.yaml.*");
     }

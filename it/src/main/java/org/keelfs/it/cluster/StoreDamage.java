@@ -15,7 +15,10 @@ import org.keelfs.cli.host.ConfigFiles;
 
 /** Damages the store of a storage node that does not run, as a bad disk would. */
 public final class StoreDamage {
-    /** The kernel answers EIO for addresses where the process has no memory. */
+    /**
+     * A file whose reads fail, because the kernel returns EIO for addresses that the process has
+     * not mapped.
+     */
     private static final Path UNREADABLE = Path.of("/proc/self/mem");
 
     /** The log begins with headers that recovery needs. */
@@ -82,7 +85,10 @@ public final class StoreDamage {
         }
     }
 
-    /** The scrubber forgets when it read the store, and reads it soon after the start. */
+    /**
+     * Deletes the scrubber's record of when it last read the store, so that it scrubs soon after
+     * the node starts.
+     */
     public static void scrubSoon(Path store) {
         try {
             Files.deleteIfExists(store.resolve("scrub"));

@@ -20,7 +20,7 @@ import org.rocksdb.RocksIterator;
  * @param checksum of all keys and values
  */
 public record TableDigest(Family family, long rows, long checksum) {
-    /** Reads all tables, and changes nothing. The server must not write meanwhile. */
+    /** Reads all tables without changing them. The server must not write during the call. */
     public static List<TableDigest> of(Path store) throws RocksDBException {
         RocksDB.loadLibrary();
         var handles = new ArrayList<ColumnFamilyHandle>();

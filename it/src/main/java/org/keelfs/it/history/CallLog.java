@@ -11,7 +11,10 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 
-/** The log of one program of a history (format: historian.c). */
+/**
+ * The calls that one workload program recorded during a history test, parsed from its log file. The
+ * format is defined in historian.c.
+ */
 public final class CallLog {
     private final int mount;
     private final int worker;
@@ -99,12 +102,15 @@ public final class CallLog {
         return Stream.concat(calls.values().stream(), failedCloses.stream()).toList();
     }
 
-    /** close(2) reports lost writes of the file. That says nothing about the call before it. */
+    /**
+     * Returns the failed calls of close(2). Such a failure reports lost writes of the file, and
+     * says nothing about the preceding call.
+     */
     List<RecordedCall> failedCloses() {
         return failedCloses;
     }
 
-    /** Number of calls that were answered. */
+    /** Number of calls that returned. */
     public long answered() {
         return calls.values().stream().filter(c -> c.endedNs() != RecordedCall.NEVER).count();
     }
@@ -124,8 +130,8 @@ public final class CallLog {
     }
 
     /**
-     * The calls, each with the life of its mount. Answers from the caches of a dead mount are left
-     * out.
+     * Returns the calls, each labeled with the lifetime of its mount in which it began. Results
+     * served from the caches of a killed mount are left out.
      */
     List<RecordedCall> calls(List<Loss> losses) {
         var mine = losses.stream().filter(loss -> loss.mount() == mount).toList();

@@ -5,7 +5,12 @@ import java.util.List;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** Checks the calls on one object, and accepts the answers that a {@link KernelLimit} explains. */
+/**
+ * Checks the calls on one object for linearizability, but tolerates the results that a {@link
+ * KernelLimit} explains. The kernel can return stale results even when the mount is correct, so
+ * such calls are replaced by weaker ones. Rare limits may be used only a few times, because a
+ * broken mount produces such results too, only more often.
+ */
 final class ExcusingChecker {
     /**
      * Rare limits may explain {@code EXCUSES_MIN} calls, and one more for so many calls. The
@@ -20,15 +25,15 @@ final class ExcusingChecker {
     private final Function<List<RecordedCall>, @Nullable String> checker;
 
     /**
-     * @param problem a picture of the problem, null when all is well
-     * @param excused one line for each call that only a limit of the kernel explains
+     * @param problem a description of the violation, or null if there is none
+     * @param excused one line for each call that only a limitation of the kernel explains
      */
     record Verdict(@Nullable String problem, List<String> excused) {}
 
     private record Excuse(int index, KernelLimit limit, RecordedCall weaker) {}
 
     /**
-     * @param checker returns a picture of the problem, or null for linearizable calls
+     * @param checker returns a description of the violation, or null if the calls are linearizable
      */
     ExcusingChecker(
             List<RecordedCall> calls, Function<List<RecordedCall>, @Nullable String> checker) {

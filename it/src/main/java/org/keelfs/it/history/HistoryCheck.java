@@ -6,7 +6,11 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 
-/** Checks the calls of several programs through several mounts, object by object. */
+/**
+ * Checks that the calls which several programs made through several mounts are linearizable. It
+ * groups the calls by object, adds the possible data losses of killed or paused mounts, and checks
+ * each object against its own model.
+ */
 public final class HistoryCheck {
     /** All registers of the file. A sync of the file concerns them all. */
     private static final String ALL_REGISTERS = "r*";
@@ -45,10 +49,11 @@ public final class HistoryCheck {
     }
 
     /**
-     * What the check has found.
+     * The result of the check.
      *
-     * @param problems one picture for each object with a problem; empty when all is well
-     * @param excused one line for each answer that only a documented limit of the kernel explains
+     * @param problems one description for each object with a violation; empty if there is none
+     * @param excused one line for each result that only a documented limitation of the kernel
+     *     explains
      */
     public record Findings(List<String> problems, List<String> excused) {}
 

@@ -7,9 +7,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The answers that the kernel may give although the mount is right (docs/decisions/0024 and 0090).
- * Each rule names the calls that it covers, and replaces such a call by a weaker one that is still
- * checked. No rule covers a call that changes something.
+ * Anomalous results that the kernel may return even though the mount is correct
+ * (docs/decisions/0024 and 0090). Each rule selects the calls that it covers, and replaces such a
+ * call by a weaker one that is still checked. No rule covers a call that modifies anything.
  */
 enum KernelLimit {
     /** The kernel raises its size after an append, while a reader still has the old page. */
@@ -23,7 +23,7 @@ enum KernelLimit {
         }
     },
 
-    /** The kernel ignores the size in an answer to GETATTR while it truncates the file. */
+    /** The kernel ignores the size in a GETATTR reply while it truncates the file. */
     OLD_SIZE_BESIDE_TRUNCATION(true) {
         @Override
         @Nullable RecordedCall weaken(RecordedCall call, List<RecordedCall> calls) {
@@ -32,7 +32,10 @@ enum KernelLimit {
         }
     },
 
-    /** The kernel uses a name that it was told just before another mount changed the name. */
+    /**
+     * The kernel uses a directory entry that it received just before another mount changed that
+     * entry.
+     */
     OLD_NAME(true) {
         @Override
         @Nullable RecordedCall weaken(RecordedCall call, List<RecordedCall> calls) {
@@ -77,8 +80,8 @@ enum KernelLimit {
     }
 
     /**
-     * Whether a broken mount gives such answers too, only more often. Then a history may need the
-     * rule only a few times.
+     * Whether a broken mount returns such results too, only more often. If so, a history may use
+     * the rule only a few times.
      */
     boolean isRare() {
         return rare;
@@ -131,8 +134,9 @@ enum KernelLimit {
     }
 
     /**
-     * The kernel never drops the answer to a truncation. So its size is one that the file has had
-     * since this mount's last truncation, or the end of a write. The kernel adds own appends to it.
+     * Weakens a call so that it may see an old size. The kernel never discards the reply to a
+     * truncation, so its cached size is one that the file has had since this mount's last
+     * truncation, or the end of a write. The kernel adds this mount's appends to that size.
      */
     private static RecordedCall withOldSize(RecordedCall call, List<RecordedCall> calls) {
         if (isCachedRead(call)) {

@@ -4,14 +4,14 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Prepares the lock calls on a file for {@link LockModel}. Each call takes effect between its begin
- * and its end. Extra calls stand for the losses of mounts, and for effects that no answer has
- * shown.
+ * Prepares the lock calls on a file for {@link LockModel}. Each call takes effect between its start
+ * and its end. Synthetic calls represent the losses of mounts, and effects that no result has
+ * revealed.
  *
  * <p>A killed mount loses its locks with its session, at the latest when its successor opens one. A
  * paused mount may have lost its locks without knowing it (docs/decisions/0010). A call that spans
- * such a loss may get its lock unnoticed in the old session. The new session then grants or refuses
- * the lock again.
+ * such a loss may acquire its lock unnoticed in the old session. The new session then grants or
+ * refuses the lock again.
  */
 final class LockHistory {
     /* A restart of the server loses grants whose answers were not sent. This is not modelled. If
@@ -52,7 +52,7 @@ final class LockHistory {
         return object.startsWith("k") || object.startsWith("f");
     }
 
-    /** The losses by a kill. Answers from a killed mount's caches do not count. */
+    /** Returns the losses caused by a kill. Results from a killed mount's caches are not valid. */
     List<Loss> kills() {
         return losses.stream().filter(Loss::killed).toList();
     }
@@ -81,7 +81,7 @@ final class LockHistory {
         return all;
     }
 
-    /** A close ends the handle, whatever its answer was. */
+    /** Treats a close as successful, because it releases the handle whatever it returned. */
     private static RecordedCall closed(RecordedCall call) {
         long ended =
                 call.endedNs() == RecordedCall.NEVER

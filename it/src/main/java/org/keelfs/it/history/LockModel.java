@@ -50,7 +50,10 @@ public record LockModel(int mounts) implements ObjectModel<LockState> {
         return after == null || after.equals(state) ? List.of(state) : List.of(state, after);
     }
 
-    /** Losses of a mount come one after another. Locks that no program knows end with them. */
+    /**
+     * Returns the possible states after a loss. The losses of a mount apply in order, and each
+     * releases the locks that no program knows of.
+     */
     private static List<LockState> afterLoss(LockState state, RecordedCall call) {
         int mount = call.mount();
         if (state.losses().get(mount - 1) != call.life()) {
@@ -133,7 +136,10 @@ public record LockModel(int mounts) implements ObjectModel<LockState> {
         return free ? state.with(with(own, sections, isExclusive(call), false)) : null;
     }
 
-    /** Adds a lock that its program does not know of. Null if it conflicts, or is held already. */
+    /**
+     * Adds a lock that its program does not know of. Returns null if it conflicts or is already
+     * held.
+     */
     private static @Nullable LockState ghost(
             LockState state, LockState.Held own, RecordedCall call) {
         int sections = (int) call.number(1);

@@ -1,13 +1,15 @@
 package org.keelfs.it.history;
 
 /**
- * A mount may have lost unsynced data: it was killed, or paused until its suspension.
+ * An interval in which a mount may have lost unsynced data, because it was killed, or paused until
+ * its session was suspended.
  *
  * @param mount counted from 1
- * @param begunNs the loss came after this time, CLOCK_MONOTONIC
- * @param endedNs the loss came before this time
- * @param newLifeNs calls that begin later are not lost with it
- * @param killed whether the process is gone; answers of the kernel for it mean nothing then
+ * @param begunNs the loss happened after this time, CLOCK_MONOTONIC
+ * @param endedNs the loss happened before this time
+ * @param newLifeNs calls that begin after this time are not affected by the loss
+ * @param killed whether the process is gone, in which case the kernel's results for the mount are
+ *     meaningless
  */
 public record Loss(int mount, long begunNs, long endedNs, long newLifeNs, boolean killed) {
     /** The process was killed. */

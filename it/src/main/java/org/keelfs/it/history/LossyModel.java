@@ -7,10 +7,11 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * An object behind mounts that may lose a suffix of their unsynced changes, like a host in a power
- * cut. They never lose anything else, nor anything that another mount may have seen. After a pause
- * the lost changes may take effect once more: in order, after the wake-up, before the next answer
- * of their mount, and never over the change of another mount.
+ * Extends an {@link ObjectModel} with the data loss that a failed mount may cause. Like a host in a
+ * power failure, a mount may lose a suffix of its unsynced changes. It never loses anything else,
+ * nor anything that another mount may have seen. After a pause, the lost changes may take effect
+ * once more: in order, after the mount resumes, before its next call returns, and never overwriting
+ * the change of another mount.
  */
 final class LossyModel<S> {
     private final ObjectModel<S> model;
@@ -33,7 +34,7 @@ final class LossyModel<S> {
     /**
      * A change that its mount may still lose.
      *
-     * @param endedNs when it was answered
+     * @param endedNs when the call returned
      */
     record Change<S>(int mount, int parts, S before, S after, long endedNs) {}
 
@@ -59,7 +60,7 @@ final class LossyModel<S> {
         return state.losses.get(mount - 1) < lossesInAll.get(mount - 1);
     }
 
-    /** All possible states after this call. Empty when its answer is impossible. */
+    /** Returns all possible states after this call, or an empty set if its result is impossible. */
     Set<State<S>> after(Set<State<S>> states, RecordedCall call) {
         var next = new LinkedHashSet<State<S>>();
         for (State<S> state : withLateChanges(states, call)) {

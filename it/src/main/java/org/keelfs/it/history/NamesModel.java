@@ -7,8 +7,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Names in two directories, each with the number of its inode. 0 stands for no file, a negative
- * number for a file whose number no program knows.
+ * Models the entries of two directories. The state holds the inode number of each entry: 0 means
+ * that there is no file, and a negative number means a file whose inode number no program knows.
  */
 public final class NamesModel implements ObjectModel<List<Long>> {
     private static final int ENOENT = 2;
@@ -74,7 +74,7 @@ public final class NamesModel implements ObjectModel<List<Long>> {
         };
     }
 
-    /** Whether the answer is this errno; an open call may have had any. */
+    /** Whether the call returned this errno. A call of unknown outcome matches any errno. */
     private static boolean answers(RecordedCall call, int errno) {
         return call.isOpen() || call.errno() == errno;
     }
@@ -114,7 +114,7 @@ public final class NamesModel implements ObjectModel<List<Long>> {
                     case "noreplace" -> moved == 0 ? ENOENT : target != 0 ? EEXIST : 0;
                     default -> throw new IllegalArgumentException(call.toString());
                 };
-        // The kernel looks at the target first when it must not be there.
+        // The kernel checks the target first when the target must not exist.
         boolean either = errno == ENOENT && target != 0 && call.what().equals("noreplace");
         if (!answers(call, errno) && !(either && answers(call, EEXIST))) {
             return null;

@@ -10,7 +10,10 @@ import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Decides whether the calls on one object can be put in one order that respects real time. */
+/**
+ * Decides whether the calls on one object are linearizable, that is, whether they can be put in a
+ * single order that respects real time and the object's model.
+ */
 public final class ObjectChecker<S> {
     /* Wing and Gong's search over a list of begins and ends [1], with Lowe's memory of (calls done, states) that led
      * nowhere [2]. Where more than one state is possible, after a loss or a call of unknown outcome, the search carries
@@ -68,7 +71,7 @@ public final class ObjectChecker<S> {
     /**
      * Checks the calls on one object, including losses of mounts.
      *
-     * @return null when all is well, otherwise a picture of the problem
+     * @return null if the calls are linearizable, otherwise a description of the violation
      * @throws IllegalStateException when the check needs too much memory
      */
     public static <S> @Nullable String check(

@@ -4,21 +4,21 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The behaviour of an object whose calls come one at a time. States are values. Two states are
- * equal when no call can tell them apart.
+ * The sequential specification of an object: its behaviour when calls come one at a time. States
+ * are values. Two states are equal when no call can tell them apart.
  */
 public interface ObjectModel<S> {
     S initial();
 
     /**
-     * The state after a call.
+     * Returns the state after a call.
      *
-     * @param call if it is open, it takes effect here, whatever it would have answered
-     * @return null when the call's answer is impossible in this state
+     * @param call if its outcome is unknown, it takes effect here, whatever it would have returned
+     * @return null if the call's result is impossible in this state
      */
     @Nullable S after(S state, RecordedCall call);
 
-    /** All possible states after a call. Empty when no state allows this answer. */
+    /** Returns all possible states after a call, or an empty list if no state allows its result. */
     default List<S> outcomes(S state, RecordedCall call) {
         S after = after(state, call);
         return after == null ? List.of() : List.of(after);
@@ -35,8 +35,8 @@ public interface ObjectModel<S> {
     }
 
     /**
-     * Whether each change forbids the late changes of other mounts. False: these only need their
-     * old values.
+     * Whether any change rules out the late changes of other mounts. If false, a late change only
+     * requires that the values it replaces are unchanged.
      */
     default boolean conflictsAsWhole() {
         return true;

@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * One call of a program and its answer.
+ * One system call of a test program, with its result.
  *
  * @param mount of the call, counted from 1
  * @param worker the program
@@ -12,9 +12,9 @@ import java.util.Set;
  * @param object of the call
  * @param arguments of the call
  * @param begunNs CLOCK_MONOTONIC before the call, nanoseconds
- * @param endedNs CLOCK_MONOTONIC after the call, or {@link #NEVER} without an answer
- * @param errno of the answer, 0 for success
- * @param answer of a success
+ * @param endedNs CLOCK_MONOTONIC after the call, or {@link #NEVER} if it did not return
+ * @param errno of the result, 0 for success
+ * @param answer the result of a successful call
  * @param life how often the mount had lost unsynced data when the call began
  */
 public record RecordedCall(
@@ -28,7 +28,7 @@ public record RecordedCall(
         int errno,
         String answer,
         int life) {
-    /** End of a call that was never answered. */
+    /** End time of a call that never returned. */
     public static final long NEVER = Long.MAX_VALUE;
 
     /**
@@ -73,7 +73,7 @@ public record RecordedCall(
         return what.equals(LOSS);
     }
 
-    /** Whether both calls ran at some time. */
+    /** Whether the two calls overlap in time. */
     boolean overlaps(RecordedCall other) {
         return begunNs < other.endedNs && other.begunNs < endedNs;
     }
@@ -88,7 +88,7 @@ public record RecordedCall(
                 mount, worker, kind, object, with, begunNs, endedNs, errno, said, life);
     }
 
-    /** The same call without its answer. */
+    /** Returns a copy of this call that never returned. */
     RecordedCall unanswered() {
         return new RecordedCall(
                 mount, worker, what, object, arguments, begunNs, NEVER, 0, "", life);

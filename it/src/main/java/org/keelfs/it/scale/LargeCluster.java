@@ -28,8 +28,10 @@ import org.keelfs.schema.Tables;
 import org.keelfs.security.tls.Role;
 
 /**
- * Real metadata servers and one real mount, with light nodes and sessions, as Dynamometer does for
- * HDFS. The rows of the chunks are written straight into the database. Confined to one thread.
+ * Emulates a large cluster on one host, as Dynamometer does for HDFS. The metadata servers and one
+ * mount are real, while lightweight stand-ins ({@link LightNode}, {@link LightSession}) replace the
+ * other nodes and mounts. Chunk rows are written directly into the database. Confined to one
+ * thread.
  */
 final class LargeCluster implements AutoCloseable {
     static final Duration TIMEOUT = Duration.ofMinutes(10);
@@ -134,8 +136,8 @@ final class LargeCluster implements AutoCloseable {
     }
 
     /**
-     * No chunk shall move to the real node, and the daily comparison is not due. Returns the next
-     * id of a chunk.
+     * Updates the node rows so that no chunk moves to the real node and the daily comparison is not
+     * due. Returns the next chunk ID.
      */
     private static long prepare(Tables tables) {
         for (NodeRow node : tables.nodes()) {
@@ -198,7 +200,7 @@ final class LargeCluster implements AutoCloseable {
         }
     }
 
-    /** Kills the first node, and gives it up. */
+    /** Kills the first node and removes it from the cluster. */
     void loseNode() {
         nodes.removeFirst().kill();
         cluster.admin("node", "remove", LightNode.name(0), "--force").orThrow();

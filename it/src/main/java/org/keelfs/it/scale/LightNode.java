@@ -40,8 +40,8 @@ import org.keelfs.wire.proto.NodeProto.SectorBatchRequest;
 import org.keelfs.wire.proto.NodeProto.SectorOp;
 
 /**
- * A storage node without a disk. It has its own certificate and port, and answers as if it had each
- * chunk. Thread-safe.
+ * A lightweight stand-in for a storage node in scale tests. It has its own certificate and port but
+ * no disk, and replies as if it stored every chunk. Thread-safe.
  */
 final class LightNode {
     private static final long TIMEOUT_MS = 10_000;
@@ -234,7 +234,7 @@ final class LightNode {
 
     private void copy(RpcRequest rpc, MoveChunkRequest order) {
         if (order.getSmall()) {
-            // The repair of sectors follows the seal, as the last order of a move.
+            // The repair of sectors follows the seal, as the last instruction of a move.
             hosts.add(LightHosts.LightCount.MOVED, order.getRepairSectors() ? 1 : 0);
             rpc.reply(MoveChunkReply.newBuilder().setLarge(!order.getRepairSectors()).build());
             return;

@@ -30,7 +30,10 @@ import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesRequest;
 import org.keelfs.wire.proto.MetadataProto.ReclaimedLease;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeasesRequest;
 
-/** The session of a mount, with a list of leases in the place of its caches. Thread-safe. */
+/**
+ * A lightweight stand-in for a mount in scale tests. It runs a real metadata session, but keeps
+ * only a list of leases instead of caches. Thread-safe.
+ */
 final class LightSession implements SessionListener, AutoCloseable {
     private static final int RETURNS_MAX = 512;
     private static final int RECLAIMS_MAX = 4_096;

@@ -222,7 +222,7 @@ final class PlacementModel {
         return sets.size();
     }
 
-    /** Between the used shares of the fullest and the emptiest disk. */
+    /** Difference between the used fractions of the fullest and the emptiest disk. */
     double fillDifference() {
         var units =
                 table.living(0).stream()

@@ -29,7 +29,9 @@ public final class ScaleRun {
     private static final Duration PHASE = Duration.ofSeconds(20);
     private static final long STAT_INTERVAL_MS = 50;
 
-    /** Each stat has a file and a directory of its own, so the mount cannot know it. */
+    /**
+     * Each stat uses its own file and directory, so that the mount cannot have the result cached.
+     */
     private static final int STATS_MAX = 5_000;
 
     private static final int DELETED_CHUNKS = 100_000;
@@ -189,7 +191,8 @@ public final class ScaleRun {
     }
 
     /**
-     * The stats begin at fixed times. One after another, they would count a long stall only once.
+     * Runs and measures one phase. The stat calls start at fixed times, because sequential calls
+     * would record a long stall only once.
      */
     private void phase(String name, boolean withStats, Supplier<String> work) {
         String server = cluster.servers().leader();

@@ -1,5 +1,6 @@
 /**
- * A large cluster on one host, for scripts/scale: real metadata servers, light nodes and sessions.
+ * Emulates a large cluster on one host, for scripts/scale. The metadata servers are real, while the
+ * storage nodes and client sessions are lightweight stand-ins.
  */
 @NullMarked
 package org.keelfs.it.scale;

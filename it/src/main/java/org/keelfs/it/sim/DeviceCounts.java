@@ -1,6 +1,6 @@
 package org.keelfs.it.sim;
 
-/** How often the runs with a shared device met the cases that matter. */
+/** Counts how often the runs with a shared device reached each case of interest. */
 public final class DeviceCounts {
     /** Writes that were sent again with their timestamp. */
     long repeated;

@@ -75,7 +75,10 @@ final class Fault {
         }
     }
 
-    /** A host has no lease, so no recall ever ends its session. */
+    /**
+     * Evicts a host's session explicitly, because a host holds no lease and so is never evicted by
+     * a recall.
+     */
     private void evictHost() {
         var client = pick(cluster.clients());
         if (client.isHost()) {
@@ -106,8 +109,8 @@ final class Fault {
     }
 
     /**
-     * The last loss of a run: nothing here waits until the replica was brought up to date. The
-     * other members keep a majority of votes.
+     * Replaces a store with an older copy. This is the last loss of a run, because nothing here
+     * waits until the replica is up to date again. The other members keep a majority of votes.
      */
     private void restoreOldCopy() {
         if (!mayLoseAStore() || !cluster.metadata.allVote()) {

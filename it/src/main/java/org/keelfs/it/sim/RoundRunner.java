@@ -11,7 +11,10 @@ import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.Round;
 import org.keelfs.register.RoundEffects;
 
-/** Drives one round over the simulated network, as a real driver would. */
+/**
+ * Runs one protocol round over the simulated network. Like a production driver, it sends the
+ * round's requests, feeds it replies and timer ticks, and passes on its outcome.
+ */
 final class RoundRunner<O> implements RoundEffects<O> {
     private final SimCluster cluster;
     private final int endpoint;

@@ -18,10 +18,10 @@ import org.keelfs.register.ReadRound;
 import org.keelfs.register.Round;
 
 /**
- * A mount: leases, the chunk's session, and a workload of operations, with the real state machines
- * for all that is said to nodes. Its operations are in {@link SimIo}. On a shared device the client
- * is a host ({@link SimSharedChunk}), or a mount that reads and takes snapshots ({@link
- * SimDeviceMount}).
+ * A simulated mount. It acquires leases, opens the chunk and runs a workload, and uses the
+ * production state machines for all requests to nodes. Its operations are implemented in {@link
+ * SimIo}. On a shared device, the client is either a host ({@link SimSharedChunk}) or a mount that
+ * reads and takes snapshots ({@link SimDeviceMount}).
  */
 final class SimClient {
     static final int FIRST_ENDPOINT = 1000;
@@ -201,12 +201,15 @@ final class SimClient {
         io.forget();
         for (SimOperation operation : List.copyOf(running)) {
             if (operation.kind.isExclusive()) {
-                end(operation); // its answer would be for the old session
+                end(operation); // its reply would be for the old session
             }
         }
     }
 
-    /** Asks the metadata server. Question and answer are repeated until they arrive. */
+    /**
+     * Sends a request to the metadata server. The request and the reply are retransmitted until
+     * they arrive.
+     */
     <A> void ask(Consumer<Consumer<A>> question, Consumer<A> answer) {
         var asked = session;
         askInAnySession(
@@ -218,7 +221,10 @@ final class SimClient {
                 });
     }
 
-    /** The answer counts even if the client has another session by then. */
+    /**
+     * Sends a request to the metadata server, and accepts the reply even if the client has another
+     * session by then.
+     */
     <A> void askInAnySession(Consumer<Consumer<A>> question, Consumer<A> answer) {
         var gate = gate();
         cluster.network.<A>ask(
@@ -284,7 +290,7 @@ final class SimClient {
         }
     }
 
-    /** Whether an answer may rest on the lease alone. */
+    /** Whether the lease is still valid, so that a result may rely on the lease alone. */
     boolean leaseIsValid() {
         return cluster.scheduler.nowNs() < validUntilNs;
     }
@@ -298,7 +304,7 @@ final class SimClient {
 
     // ---- snapshots of the volume ----
 
-    /** Answers YIELD at once. Writes in flight go on. */
+    /** Replies to YIELD at once. Writes in flight continue. */
     void onYield(SessionId asked, Consumer<SessionId> reply) {
         gate().accept(
                         () -> {
@@ -421,7 +427,7 @@ final class SimClient {
         }
     }
 
-    /** The attempt is over without an answer: once more. */
+    /** Schedules a retry after an attempt that produced no result. */
     void again(SimOperation operation) {
         running.remove(operation);
         if (operation.ended) {
@@ -440,7 +446,7 @@ final class SimClient {
         }
     }
 
-    /** Answered with values, a sector each. */
+    /** Completes a read with one value per sector. */
     void answer(SimOperation read, List<Long> values) {
         for (int i = 0; i < values.size(); i++) {
             cluster.history.done(read.entries.get(i), values.get(i));
@@ -457,7 +463,7 @@ final class SimClient {
         end(write);
     }
 
-    /** Ends an operation. Without an answer its outcome is unknown. */
+    /** Ends an operation. If it has no result, its outcome is unknown. */
     void end(SimOperation operation) {
         running.remove(operation);
         if (operation.ended) {
@@ -573,7 +579,8 @@ final class SimClient {
     }
 
     /**
-     * A waiting call uses the lease once, even after a recall. Otherwise no client makes progress.
+     * Lets waiting calls use the lease once, even after a recall, because otherwise no client would
+     * make progress.
      */
     void serve() {
         boolean recalled = leaving;
@@ -584,7 +591,7 @@ final class SimClient {
         }
     }
 
-    /** Catches up with one replica that is behind, in the background. */
+    /** The lagging replicas that are being brought up to date in the background. */
     final TreeSet<NodeId> catchingUp = new TreeSet<>();
 
     @Override

@@ -15,8 +15,9 @@ import org.keelfs.register.RoundTimes;
 import org.keelfs.schema.ChunkRow;
 
 /**
- * One run: nodes, clients and a metadata model under faults from a seed, then healed. Safety is
- * checked over the whole history, liveness over the time after the healing.
+ * One run of the deterministic simulator. Nodes, clients and a model of the metadata server run
+ * under faults derived from a seed, and then all faults are healed. Safety is checked over the
+ * whole history, and liveness over the time after the healing.
  */
 public final class SimCluster {
     /** One attempt of a round. */
@@ -257,7 +258,7 @@ public final class SimCluster {
                         : options.replicas);
     }
 
-    /** Whether a node of a set in effect is gone for good. */
+    /** Whether a current replica set contains a permanently lost node. */
     boolean placeIsNeeded() {
         return metadata.chunks().stream().anyMatch(this::placeIsNeeded);
     }
@@ -270,7 +271,7 @@ public final class SimCluster {
         scheduler.after(scheduler.between(5_000, DOWN_NS), 3, node::restart);
     }
 
-    /** The node's store is lost for good: a new node takes part from now on (R12). */
+    /** Loses the node's store permanently, and adds a new node in its place (R12). */
     void replace(SimNode node) {
         node.crash();
         gone.add(node.id);

@@ -19,7 +19,10 @@ record SimDevice(SimCluster cluster, Tables tables, InodeId file) {
         return row == null ? 0 : row.attributes().version();
     }
 
-    /** The epochs of another chunk end no write of a host, nor do those of a snapshot. */
+    /**
+     * Records in the history that an epoch was opened. The epochs of another chunk or of a snapshot
+     * do not terminate a host's pending write.
+     */
     void onOpened(ChunkId chunk, long epoch) {
         var options = cluster.options;
         for (int index = 0; index < options.chunks; index++) {

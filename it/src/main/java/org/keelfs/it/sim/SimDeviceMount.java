@@ -11,7 +11,7 @@ final class SimDeviceMount {
     /** Values of the first chunk, by sector. They outlive leases and sessions. */
     private final TreeMap<Integer, Long> cached = new TreeMap<>();
 
-    /** Of the inode, at the last grant. */
+    /** The inode's version at the last lease grant. */
     private long version;
 
     SimDeviceMount(SimClient client) {
@@ -26,7 +26,10 @@ final class SimDeviceMount {
         version = inodeVersion;
     }
 
-    /** Needs the lease. False: the nodes have to be asked. */
+    /**
+     * Serves a read from the cache, and returns false if the nodes have to be asked instead. The
+     * caller must hold the lease.
+     */
     boolean answersFromCache(SimOperation read) {
         var values = List.copyOf(cached.subMap(read.run.first(), read.run.end()).values());
         boolean hit =

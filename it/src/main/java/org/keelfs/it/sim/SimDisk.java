@@ -5,8 +5,8 @@ import java.util.List;
 import org.keelfs.register.ReplicaRecord;
 
 /**
- * A node's log. Records are durable only after a sync, and a crash may lose all others. A record is
- * there or not, never in part. Positions count records from 1.
+ * The simulated log of a storage node. Records are durable only after a sync, and a crash may lose
+ * all others. A record is never partly written. Positions count records from 1.
  */
 final class SimDisk {
     private final List<ReplicaRecord> log = new ArrayList<>();

@@ -11,8 +11,8 @@ import org.keelfs.register.RegisterRequest;
 import org.keelfs.schema.ChunkRow;
 
 /**
- * Limited writers that keep their capabilities. As soon as somebody else can read a chunk, they try
- * to erase it in their old epoch.
+ * Simulates unprivileged writers that keep their capabilities after a handover. As soon as another
+ * session can read a chunk, they try to erase it in their old epoch.
  */
 final class SimFormerWriter {
     private final SimCluster cluster;

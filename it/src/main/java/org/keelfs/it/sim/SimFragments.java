@@ -22,7 +22,7 @@ record SimFragments(SimCluster cluster, int endpoint, Consumer<Runnable> gate) {
     static final SectorRun ROW = new SectorRun(0, 1);
     private static final int ATTEMPTS = 3;
 
-    /** Answers the fragments that were read, by their index. */
+    /** Reads the fragments, and passes those that were read to the callback, by index. */
     void read(List<Fragment> all, Consumer<Map<Integer, Long>> done) {
         ask(
                 all,
@@ -40,7 +40,7 @@ record SimFragments(SimCluster cluster, int endpoint, Consumer<Runnable> gate) {
                 });
     }
 
-    /** Answers the number of fragments that are durable. */
+    /** Writes the fragments, and passes the number of durable ones to the callback. */
     void write(List<Fragment> all, IntFunction<Long> values, Consumer<Long> done) {
         ask(
                 all,
@@ -65,7 +65,7 @@ record SimFragments(SimCluster cluster, int endpoint, Consumer<Runnable> gate) {
         new Exchange(all, requests, done).send(ATTEMPTS);
     }
 
-    /** One request to each fragment, repeated while its node is silent. */
+    /** One request to each fragment, repeated while its node does not respond. */
     private final class Exchange {
         private final List<Fragment> all;
         private final IntFunction<RegisterRequest> requests;

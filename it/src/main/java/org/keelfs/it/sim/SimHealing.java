@@ -29,8 +29,8 @@ import org.keelfs.schema.ChunkRow;
 import org.keelfs.security.capability.CapabilityPermissions;
 
 /**
- * Drives changes of the replica set, as the metadata server's healer does. Gives up waiting at
- * times, and then commits late.
+ * Drives changes of the replica set, as the metadata server's healer does. It sometimes stops
+ * waiting for a change, which then commits late.
  */
 final class SimHealing {
     private static final long PATIENCE_NS = 60_000;

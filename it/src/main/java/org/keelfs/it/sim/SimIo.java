@@ -38,7 +38,7 @@ final class SimIo {
         this.cluster = client.cluster;
     }
 
-    /** The lease is gone, and with it the right to send anything again. */
+    /** Forgets the writes in doubt, because they must not be resent once the lease is gone. */
     void forget() {
         inDoubt.clear();
     }
@@ -160,8 +160,8 @@ final class SimIo {
     }
 
     /**
-     * The operation waits for replicas that are behind. A mount looks for them every second
-     * (client.quorum's ChunkRepair).
+     * Retries the operation, which is waiting for lagging replicas to catch up. A real mount checks
+     * for them every second (client.quorum's ChunkRepair).
      */
     private void catchUpAndRetry(SimOperation operation, ChunkSession session) {
         catchUp(session);
@@ -193,7 +193,10 @@ final class SimIo {
         entry.runner.settle();
     }
 
-    /** Answers a read. The pack has the sectors that the replicas have not named. */
+    /**
+     * Completes a read. Sectors that the replicas did not return are read from the erasure-coded
+     * chunk (pack).
+     */
     private void readPack(
             SimOperation read, @Nullable ChunkSession session, long pack, List<ValueRun> found) {
         client.packReader.read(

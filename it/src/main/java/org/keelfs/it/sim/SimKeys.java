@@ -7,8 +7,9 @@ import org.keelfs.metadata.tables.KeySpace;
 import org.keelfs.metadata.tables.MemoryKeys;
 
 /**
- * The store of the metadata server. A power cut takes back the commits of packs that are not
- * synced. Any other record counts as synced at once, with all records in front of it.
+ * The key-value store of the simulated metadata server. A power failure rolls back the unsynced
+ * commits of erasure-coded chunks (packs). Any other record is treated as synced at once, together
+ * with all records before it.
  */
 final class SimKeys implements KeySpace {
     private final KeySpace keys = new MemoryKeys();

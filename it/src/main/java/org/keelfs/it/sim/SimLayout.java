@@ -9,14 +9,14 @@ import org.keelfs.register.WholeChunk;
 import org.keelfs.schema.ChunkRow;
 
 /**
- * The metadata server's answer to a client about the chunk.
+ * The metadata server's reply to a client's request for the layout of the chunk.
  *
- * @param refusal null where there is an answer
- * @param chunk null where there are no replicas
- * @param hint for its sealer
- * @param before for a writer that goes on in the epoch of the last one
+ * @param refusal null if the request succeeded
+ * @param chunk null if there are no replicas
+ * @param hint for the client that seals the chunk
+ * @param before for a writer that continues in the epoch of the previous writer
  * @param origin of a copy that is not recorded OPEN
- * @param pack that has the chunk or lies below it, or 0
+ * @param pack the erasure-coded chunk (pack) that holds the chunk or underlies it, or 0
  */
 record SimLayout(
         @Nullable Errno refusal,

@@ -25,7 +25,7 @@ final class SimLeases implements LeaseEffects {
     /** Margin on the server's side of a lease's term. */
     private static final long MARGIN_NS = 5_000;
 
-    /** A silent session that blocks no other one stays for the whole run. */
+    /** An unresponsive session that blocks no other session is kept for the whole run. */
     private static final long ABANDON_NS = 1_000_000_000L;
 
     private final SimCluster cluster;
@@ -73,7 +73,7 @@ final class SimLeases implements LeaseEffects {
         return cluster.scheduler.nowNs();
     }
 
-    /** A heartbeat. False: the session is over. */
+    /** Handles a heartbeat. Returns false if the session has ended. */
     boolean renew(SessionId session) {
         boolean alive = table.onRenew(session, 0, true, nowNs(), this);
         drain();

@@ -52,8 +52,9 @@ import org.keelfs.schema.Tables;
 import org.keelfs.schema.VolumeRow;
 
 /**
- * Drives the metadata server's state machines (leases, layouts, fences) over tables in memory. One
- * file has the chunks that all clients use; another file clones them at times.
+ * The simulated metadata server. It drives the production state machines for leases, layouts and
+ * fences over in-memory tables. One file holds the chunks that all clients use, and a second file
+ * occasionally clones them.
  */
 final class SimMetadata implements SimLeases.Port {
     static final int ENDPOINT = 0;
@@ -62,10 +63,10 @@ final class SimMetadata implements SimLeases.Port {
     private static final int CHUNK_BYTES = 1 << 20;
     private static final long HEARTBEAT_NS = 100_000;
 
-    /** Until the log has synced a record. */
+    /** Maximum time for the log to sync a record. */
     private static final long LOG_MAX_NS = 6_000;
 
-    /** Changes replica sets. */
+    /** The session that changes replica sets. */
     static final SessionId HEALER = new SessionId(Long.MAX_VALUE);
 
     private final SimCluster cluster;
@@ -80,7 +81,7 @@ final class SimMetadata implements SimLeases.Port {
     private Epochs epochs;
     private Fences fences;
 
-    /** Nodes that were told to give a chunk away, and keep a tombstone until it is deleted. */
+    /** Nodes that were told to give up a chunk, and keep a tombstone until the chunk is deleted. */
     private final TreeMap<ChunkId, TreeSet<NodeId>> formerNodes = new TreeMap<>();
 
     private boolean changing;
@@ -214,7 +215,7 @@ final class SimMetadata implements SimLeases.Port {
         return epochs.draw();
     }
 
-    /** Puts a change into the log. Nothing is returned when it came too late. */
+    /** Writes a change to the log. Returns an empty result if the change came too late. */
     private Optional<ChunkRow> record(ChunkChange change) {
         var row = cluster.rules.apply(change, tables);
         cluster.trace("metadata records %s%s", change, row == null ? ": too late" : "");
@@ -225,7 +226,7 @@ final class SimMetadata implements SimLeases.Port {
         return Optional.ofNullable(row);
     }
 
-    /** Goes on when the log has synced what was recorded. */
+    /** Runs the action once the log has synced everything recorded so far. */
     void whenSynced(Runnable then) {
         cluster.scheduler.after(cluster.scheduler.between(0, LOG_MAX_NS), ENDPOINT, then);
     }
@@ -378,8 +379,8 @@ final class SimMetadata implements SimLeases.Port {
     }
 
     /**
-     * Seals under way are forgotten, and unanswered requests are repeated. All sessions reclaim
-     * their leases at once.
+     * Restarts the server. Seals in progress are forgotten, and outstanding requests are repeated.
+     * All sessions reclaim their leases at once.
      */
     void restart() {
         cluster.trace("metadata restarts");
@@ -412,7 +413,7 @@ final class SimMetadata implements SimLeases.Port {
                 () -> reply.accept(false));
     }
 
-    /** The other file gets the chunk too, if it may be frozen. */
+    /** Clones the chunk into the second file, provided that the chunk may be frozen. */
     void cloneFile(SessionId session, int index, Consumer<Boolean> reply) {
         leases.alone(
                 session,
@@ -471,7 +472,7 @@ final class SimMetadata implements SimLeases.Port {
                 });
     }
 
-    /** Orders the nodes to delete chunks without references, after a fence where needed. */
+    /** Instructs the nodes to delete unreferenced chunks, after a fence where needed. */
     void collect() {
         for (GarbageRow garbage : tables.garbageAfter(0, Integer.MAX_VALUE)) {
             var id = garbage.chunk();
@@ -496,7 +497,10 @@ final class SimMetadata implements SimLeases.Port {
         }
     }
 
-    /** Orders a node to drop a chunk. Repeats the order each heartbeat until the node gets it. */
+    /**
+     * Instructs a node to drop a chunk, and repeats the instruction at each heartbeat until the
+     * node receives it.
+     */
     void order(NodeId node, ChunkId gone, long epoch, boolean tombstone) {
         cluster.scheduler.after(
                 cluster.scheduler.between(0, HEARTBEAT_NS),
@@ -555,12 +559,12 @@ final class SimMetadata implements SimLeases.Port {
         }
     }
 
-    /** Closes the chunk's position for a change. False: it is closed already. */
+    /** Closes the chunk's position for a change. Returns false if it is already closed. */
     boolean beginChange(ChunkRow row) {
         return layouts.beginChange(row);
     }
 
-    /** Draws a fresh epoch for a change, and goes on when it is synced. */
+    /** Allocates a fresh epoch for a change, and continues when it is synced. */
     void drawForChange(ChunkRow row, Consumer<ChunkRow> then) {
         var fresh = record(new ChunkChange.Fence(row.id(), newEpoch())).orElseThrow();
         whenSynced(() -> then.accept(fresh));
@@ -583,7 +587,7 @@ final class SimMetadata implements SimLeases.Port {
                         .noneMatch(id -> cluster.node(id).hasTombstone(row.id()));
     }
 
-    /** The copy is OPEN on the set in effect. */
+    /** Records that the copy is OPEN on the current replica set. */
     boolean commitOpen(ChunkId chunk, long epoch) {
         boolean current = record(new ChunkChange.Open(chunk, epoch)).isPresent();
         collect();

@@ -7,8 +7,8 @@ import java.util.TreeSet;
 import java.util.function.Consumer;
 
 /**
- * Messages between endpoints: lost, doubled, overtaken, very late. Endpoints are numbers: 0 the
- * metadata server, 1.. storage nodes, 1000.. clients.
+ * The simulated network, which may lose, duplicate, reorder or greatly delay messages. Endpoints
+ * are numbered: 0 is the metadata server, storage nodes start at 1, and clients start at 1000.
  */
 final class SimNetwork {
     private static final long HOP_MIN_NS = 500;
@@ -46,7 +46,7 @@ final class SimNetwork {
         return ((long) from << Integer.SIZE) + to;
     }
 
-    /** From now on nothing is lost, doubled or late any more. */
+    /** Ends all faults, so that no later message is lost, duplicated or late. */
     void heal() {
         calm = true;
         isolated.clear();
@@ -117,7 +117,7 @@ final class SimNetwork {
         }
     }
 
-    /** A question and its answer on such a connection. */
+    /** Sends a request and its reply in order, as {@link #sendInOrder} does. */
     <A> void ask(int from, int to, Consumer<Consumer<A>> question, Consumer<A> answer) {
         sendInOrder(
                 from,

@@ -21,7 +21,8 @@ import org.keelfs.register.StampRun;
 import org.keelfs.register.ValueRun;
 
 /**
- * A storage node: the real replica state machine over a table in memory and a disk that forgets.
+ * A simulated storage node. It runs the production replica state machine over an in-memory table
+ * and a {@link SimDisk}, which may lose unsynced records in a crash.
  */
 final class SimNode {
     private static final long SYNC_MIN_NS = 500;
@@ -72,7 +73,7 @@ final class SimNode {
         return state != null && state.status() == ReplicaState.Status.TOMBSTONE;
     }
 
-    /** A request arrives; the answer goes to {@code reply}, when durable. */
+    /** Handles a request, and passes the response to {@code reply} once it is durable. */
     void receive(RegisterRequest request, Membership membership, Consumer<RegisterReply> reply) {
         if (!up) {
             return;
@@ -110,7 +111,7 @@ final class SimNode {
                 () -> {
                     if (up && life == incarnation) {
                         register.onCopy(_ -> {}, install, false, effects());
-                        if (up) { // the node may have crashed after an answer
+                        if (up) { // the node may have crashed after a reply
                             carryOut(request, membership, reply);
                         }
                     }
@@ -171,7 +172,7 @@ final class SimNode {
         maybeSync();
     }
 
-    /** An order to drop or give away a chunk arrives. */
+    /** Handles an instruction to drop a chunk or to give it up to another node. */
     void drop(ChunkId chunk, long fencedEpoch, boolean tombstone) {
         if (up) {
             var _ = register.onDrop(chunk, fencedEpoch, tombstone, effects());
@@ -210,7 +211,7 @@ final class SimNode {
         }
     }
 
-    /** Sends an answer. Sometimes the node crashes right afterwards. */
+    /** Sends a reply. Sometimes the node crashes immediately afterwards. */
     private void leave(Runnable answer) {
         if (!up) {
             return;
@@ -272,7 +273,7 @@ final class SimNode {
         cluster.trace("%s crashes at %d", id, disk.durable());
     }
 
-    /** Recovery: the log in its order, no decision. */
+    /** Restarts the node. Recovery replays the log in order and makes no decisions. */
     void restart() {
         if (up) {
             return;

@@ -18,7 +18,10 @@ import org.keelfs.register.SealPlan;
 import org.keelfs.register.WholeChunk;
 import org.keelfs.schema.ChunkRow;
 
-/** The chunk as a {@link SimClient} knows it. Opens the chunk as client.quorum does. */
+/**
+ * Holds a {@link SimClient}'s view of its chunk. It opens the chunk as client.quorum does, by
+ * requesting the layout and sealing the chunk if it is not OPEN yet.
+ */
 final class SimOpener {
     private static final long ASK_AGAIN_NS = 8_000;
 
@@ -26,7 +29,7 @@ final class SimOpener {
     private final SimCluster cluster;
     private @Nullable SimLayout layout;
 
-    /** Came with the present grant, and is not used yet. */
+    /** The layout that came with the current lease grant and has not been used yet. */
     private @Nullable SimLayout granted;
 
     private @Nullable ChunkSession chunk;
@@ -37,7 +40,7 @@ final class SimOpener {
     /** No epoch that this client knows is greater. */
     private long seenEpoch;
 
-    /** Goes on with a clone when the chunk is OPEN for it. */
+    /** Continues a clone operation once the chunk is OPEN for it. */
     private @Nullable Runnable cloning;
 
     /** Position of the chunk. Only a snapshot asks for another one than the first. */
@@ -52,7 +55,7 @@ final class SimOpener {
         return chunk;
     }
 
-    /** The pack that has the chunk or lies below it, or 0. */
+    /** The erasure-coded chunk (pack) that holds this chunk or underlies it, or 0. */
     long pack() {
         return layout == null ? 0 : layout.pack();
     }

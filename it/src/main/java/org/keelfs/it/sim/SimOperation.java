@@ -8,7 +8,10 @@ import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
 import org.keelfs.register.ValueRun;
 
-/** One call of a workload: over a run, with one entry in the history for each sector. */
+/**
+ * One operation of the simulated workload. It covers a run of sectors, and has one entry in the
+ * history for each sector.
+ */
 final class SimOperation {
     enum Kind {
         READ,
@@ -20,7 +23,7 @@ final class SimOperation {
         /** Starts a packer; nothing changes in the file. */
         PACK;
 
-        /** Whether its client does nothing else meanwhile. */
+        /** Whether the client runs no other operation at the same time. */
         boolean isExclusive() {
             return this == TRUNCATE || this == CLONE || this == PACK;
         }
@@ -37,7 +40,7 @@ final class SimOperation {
     final List<SectorAccess> entries = new ArrayList<>();
     int attempts;
 
-    /** Lease under which its bytes last went out; 0 before. */
+    /** The lease grant under which the data was last sent, or 0 if it has not been sent. */
     long sentUnder;
 
     /** Whether an earlier attempt ended without a known outcome. */
@@ -51,16 +54,19 @@ final class SimOperation {
     /** The value that a host has sent for this write. */
     @Nullable ValueRun sent;
 
-    /** Of the chunk that got this value. Only a chunk over a new pack has another one. */
+    /**
+     * Key ID of the chunk that received this value. Only a chunk over a new erasure-coded chunk
+     * (pack) has a different one.
+     */
     long keyId;
 
-    /** A host's trim has met a chunk. A trim creates none. */
+    /** Whether a host's trim has found an existing chunk. A trim never creates one. */
     boolean metChunk;
 
-    /** Of the inode, under the lease of a read's last attempt. */
+    /** The inode's version under the lease of a read's last attempt. */
     long version;
 
-    /** By the history's clock. */
+    /** Start time, by the history's clock. */
     long begunAt;
 
     /** The values that a snapshot has so far. */

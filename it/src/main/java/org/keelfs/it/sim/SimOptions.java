@@ -4,8 +4,9 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import java.util.SplittableRandom;
 
 /**
- * The operations and faults of a run. In a swarm each seed chooses them; a scenario sets them.
- * Times are virtual nanoseconds; a network hop takes about 1 us.
+ * Configures the workload and the faults of a run. In swarm testing each seed chooses the options
+ * at random, whereas a scenario sets them explicitly. Times are virtual nanoseconds; a network hop
+ * takes about 1 us.
  */
 public final class SimOptions {
     public int replicas = 3;
@@ -29,7 +30,10 @@ public final class SimOptions {
     /** The file is a device that its hosts write at once (R8). */
     public boolean shared;
 
-    /** Of a shared device, each with {@link #sectors}. Another file has one. */
+    /**
+     * Number of chunks of a shared device, each with {@link #sectors} sectors. Any other file has
+     * one chunk.
+     */
     public int chunks = 1;
 
     /** The first client is no host of the device, but a mount: it reads, and takes snapshots. */
@@ -47,7 +51,7 @@ public final class SimOptions {
     /** Chances per fault step, in percent. */
     public int crashPercent;
 
-    /** Chance that a node crashes just after an answer left. */
+    /** Chance that a node crashes just after it has sent a reply. */
     public int crashAfterReplyPerMille;
 
     public int wipePercent;
@@ -78,7 +82,10 @@ public final class SimOptions {
     /** Longest pause of a client between its reads of snapshots. */
     public int snapshotPauseNs;
 
-    /** Chance that the metadata server loses its power just after the commit of a pack. */
+    /**
+     * Chance that the metadata server loses power just after the commit of an erasure-coded chunk
+     * (pack).
+     */
     public int powerCutPercent;
 
     /** A fragment moves to another node. Lost fragments are always rebuilt. */
@@ -104,10 +111,12 @@ public final class SimOptions {
     /** A valid lease replaces the probes of a read (R13). Without it all reads ask a majority. */
     public boolean leasedReads;
 
-    /** A grant of READ brings the layout of an OPEN chunk, as the answer to LOOKUP does (R13). */
+    /**
+     * Whether a READ grant includes the layout of an OPEN chunk, as the reply to LOOKUP does (R13).
+     */
     public boolean layoutsWithGrants;
 
-    /** Writers are limited, and use their capabilities after a hand-over. */
+    /** Whether writers are unprivileged, and keep using their capabilities after a handover. */
     public boolean keepsCapabilities;
 
     /** Term of a lease, and how long a recalled holder that renews may take. */
@@ -133,7 +142,7 @@ public final class SimOptions {
         return o;
     }
 
-    /** The swarm of a seed. */
+    /** Returns the random options that swarm testing uses for a seed. */
     public static SimOptions of(long seed) {
         var random = new SplittableRandom(seed ^ 0x5EEDL);
         var o = new SimOptions();
@@ -186,8 +195,9 @@ public final class SimOptions {
     }
 
     /**
-     * Whether files may lose their chunk, or get another one. No later epoch stops readers of the
-     * old chunk. Only their lease's time does, which a mount checks before each use of the lease.
+     * Whether a file's chunk may be dropped or replaced. No later epoch stops readers of the old
+     * chunk. Only the expiry of their lease does, which a mount checks before each use of the
+     * lease.
      */
     boolean chunksEnd() {
         return truncatePercent > 0 || copyPercent > 0 || packPercent > 0 || snapshotPercent > 0;

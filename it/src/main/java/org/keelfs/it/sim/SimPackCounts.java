@@ -3,7 +3,7 @@ package org.keelfs.it.sim;
 import java.util.EnumMap;
 import java.util.Map;
 
-/** How often the runs with packers met the cases that matter. */
+/** Counts how often the runs with erasure coding reached each case of interest. */
 public final class SimPackCounts {
     /** The cases. */
     public enum PackCase {

@@ -11,7 +11,10 @@ import org.keelfs.register.UncoveredSectors;
 import org.keelfs.register.ValueRun;
 import org.keelfs.schema.PackRow;
 
-/** Completes the reads of a client from the pack below a chunk, as client.pack does. */
+/**
+ * Completes a client's reads from the erasure-coded chunk (pack) that underlies a chunk, as
+ * client.pack does. The pack supplies the sectors that the replicas did not return.
+ */
 final class SimPackReader {
     private final SimClient client;
     private final SimCluster cluster;
@@ -21,9 +24,9 @@ final class SimPackReader {
     private @Nullable PackRow opened;
 
     /**
-     * A read that has its answer from the replicas.
+     * A read for which the replicas have already replied.
      *
-     * @param pack 0: there is none
+     * @param pack 0 if there is none
      * @param found empty for a chunk without replicas
      */
     record Rest(int index, long pack, SectorRun run, List<ValueRun> found) {}
@@ -35,7 +38,7 @@ final class SimPackReader {
     }
 
     /**
-     * @param failed gets whether the chunk has another pack now
+     * @param failed receives whether the chunk now has a different pack
      */
     void read(Rest rest, Consumer<List<Long>> done, Consumer<Boolean> failed) {
         List<Long> values = SimPayload.valuesOf(rest.run, rest.found);

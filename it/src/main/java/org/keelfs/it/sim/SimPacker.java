@@ -12,8 +12,9 @@ import org.keelfs.register.ReadRound.FirstAsked;
 import org.keelfs.schema.PackForm;
 
 /**
- * Packs one chunk in the steps of client.pack's Packer. The packer holds no lease, pauses between
- * its steps, and gives up at any failure. It ends with the process of its client.
+ * Converts one chunk into an erasure-coded chunk (pack), in the same steps as client.pack's Packer.
+ * The packer holds no lease, pauses between its steps, and gives up at any failure. It terminates
+ * with the process of its client.
  */
 final class SimPacker {
     private static final long PAUSE_MAX_NS = 10_000;

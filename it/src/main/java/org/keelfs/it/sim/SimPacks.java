@@ -32,7 +32,8 @@ import org.keelfs.schema.PackRow;
 import org.keelfs.schema.Tables;
 
 /**
- * Drives the metadata server's rules for packs: drafts, commits, reports of nodes, and rebuilds.
+ * Drives the metadata server's rules for erasure-coded chunks (packs): drafts, commits, reports
+ * from nodes, and rebuilds.
  */
 final class SimPacks {
     private static final long REBUILD_MAX_NS = 60_000;
@@ -66,7 +67,7 @@ final class SimPacks {
         incarnation++;
     }
 
-    /** OPEN_PACK. Empty: the chunk has another pack now. */
+    /** Handles OPEN_PACK. Returns an empty result if the chunk now has a different pack. */
     Optional<PackRow> open(InodeId file, int index, long pack) {
         return Optional.ofNullable(
                 Packs.at(tables, file, index) == pack ? tables.packs().pack(pack) : null);
@@ -202,7 +203,10 @@ final class SimPacks {
         return tables.packs().packsAfter(0, Integer.MAX_VALUE);
     }
 
-    /** As {@code Garbage} does: a node drops what no row names, and no row will. */
+    /**
+     * Handles a node's chunk report as {@code Garbage} does: the node drops whatever no row
+     * references or will reference.
+     */
     private void onReport(SimNode node) {
         for (ChunkId id : node.chunks()) {
             boolean named =

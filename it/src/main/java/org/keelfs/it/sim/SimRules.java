@@ -40,8 +40,8 @@ import org.keelfs.schema.Tables;
 import org.keelfs.security.capability.CapabilityPermissions;
 
 /**
- * Makes the product's state machines for a simulated cluster. A mutant returns a broken subclass or
- * decorator in place of one state machine.
+ * Creates the production state machines for a simulated cluster. A mutant overrides a method to
+ * substitute a broken subclass or decorator for one state machine.
  */
 public class SimRules {
     /** A few rounds; longer than any deadline of the swarm. */
@@ -84,7 +84,7 @@ public class SimRules {
         return new ReplicaPull(question);
     }
 
-    /** The rights of a node at the peers from which it catches up. */
+    /** The permissions of a node at the peers from which it catches up. */
     public int rightsOfPeer() {
         return CapabilityPermissions.OF_PEER;
     }
@@ -106,8 +106,8 @@ public class SimRules {
     }
 
     /**
-     * The layout that a client keeps for its next read. An earlier one ends with its use or its
-     * grant.
+     * The layout that a client keeps for its next read. An earlier layout is discarded once it is
+     * used or its grant ends.
      */
     public <L> @Nullable L layoutOfGrant(@Nullable L earlier, @Nullable L present) {
         return present;
@@ -135,15 +135,15 @@ public class SimRules {
         return round;
     }
 
-    /** Goes on with a write of a host whose outcome is unknown (R6). */
+    /** Repeats a host's write whose outcome is unknown (R6). */
     public SharedWriteRound repeat(ChunkSession session, ValueRun sent, RoundTimes times) {
         return SharedWriteRound.repeating(session, sent, times);
     }
 
     /**
-     * Whether a host keeps this answer for later reads.
+     * Whether a host caches this layout reply for later reads.
      *
-     * @param frozen null where there is no chunk
+     * @param frozen null if there is no chunk
      */
     public boolean hostKeeps(@Nullable ChunkRow frozen) {
         return false;
@@ -179,7 +179,10 @@ public class SimRules {
         return new SealRound(plan);
     }
 
-    /** Whether the nodes that leave a set get their order before its commit. */
+    /**
+     * Whether the nodes that leave a replica set are told to drop the chunk before the change is
+     * committed.
+     */
     public boolean dropsBeforeCommit() {
         return false;
     }
@@ -234,8 +237,8 @@ public class SimRules {
     }
 
     /**
-     * The count of a client's YIELDs that a layout belongs to: that at its request, or at its
-     * answer.
+     * The count of a client's YIELDs that a layout belongs to: either the count at its request or
+     * the count at its reply.
      */
     public long yieldsBefore(long asked, long answered) {
         return asked;

@@ -3,7 +3,10 @@ package org.keelfs.it.sim;
 import java.util.PriorityQueue;
 import java.util.SplittableRandom;
 
-/** Virtual time, seeded random numbers, and the queue of events. These decide a whole run. */
+/**
+ * Provides virtual time, seeded random numbers and the event queue. Together they determine a whole
+ * run, so that the same seed always reproduces it.
+ */
 public final class SimScheduler {
     private final PriorityQueue<Event> events = new PriorityQueue<>();
     private final SplittableRandom random;

@@ -20,8 +20,9 @@ import org.keelfs.register.WriteOutcome;
 import org.keelfs.schema.ChunkRow;
 
 /**
- * One chunk of a shared device at one of its hosts (R8). A host has no lease and no cache. Only an
- * interrupt ends an operation early. The host keeps the chunk whatever happens to its session.
+ * One host's access to one chunk of a shared device (R8). A host has no lease and no cache, and
+ * only an interrupt aborts an operation. The host keeps the chunk open whatever happens to its
+ * session.
  */
 final class SimSharedChunk {
     private static final long ASK_AGAIN_NS = 8_000;
@@ -30,13 +31,13 @@ final class SimSharedChunk {
     private final SimCluster cluster;
     private final int index;
 
-    /** Operations that began too late for the request that is on its way. */
+    /** Operations that began too late to use the layout request in flight. */
     private final List<SimOperation> waiting = new ArrayList<>();
 
     private @Nullable Held kept;
     private boolean asking;
 
-    /** The last epoch in which this host could not go on, or 0. */
+    /** The last epoch in which this host could not continue, or 0. */
     private long endedEpoch;
 
     /**
@@ -156,7 +157,10 @@ final class SimSharedChunk {
                 _ -> {});
     }
 
-    /** An absent or frozen chunk is good only for the reads that began before the request. */
+    /**
+     * Runs the waiting operations with a new layout. A layout of an absent or frozen chunk is valid
+     * only for the reads that began before the request.
+     */
     private void use(Held held, List<SimOperation> askers) {
         Invariant.check(
                 held.isWritable() || askers.stream().noneMatch(SimSharedChunk::writes),
@@ -250,7 +254,10 @@ final class SimSharedChunk {
                 });
     }
 
-    /** No host catches a replica up. Only the seal of a fresh epoch brings it back. */
+    /**
+     * Handles a failed round. Hosts never bring a lagging replica up to date; only the seal of a
+     * fresh epoch does.
+     */
     private void again(SimOperation operation, Held held, ChunkSession session, boolean stale) {
         boolean ends = stale ? held.isWritable() : !session.behind().isEmpty();
         if (ends) {

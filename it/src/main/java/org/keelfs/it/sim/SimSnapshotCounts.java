@@ -3,7 +3,7 @@ package org.keelfs.it.sim;
 import java.util.EnumMap;
 import java.util.Map;
 
-/** How often the runs with snapshots of the volume met the cases that matter. */
+/** Counts how often the runs with volume snapshots reached each case of interest. */
 public final class SimSnapshotCounts {
     /** The cases. */
     public enum SnapshotCase {

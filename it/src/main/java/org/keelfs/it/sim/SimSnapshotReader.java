@@ -23,16 +23,15 @@ import org.keelfs.schema.ChunkRow;
 import org.keelfs.schema.SnapshotRow;
 
 /**
- * The reads of a client in the snapshots of the volume. It keeps each layout until a read fails,
- * also after the deletion of the snapshot. When the faults are over, it reads each snapshot once
- * more.
+ * Performs a client's reads of volume snapshots. It caches each layout until a read fails, even
+ * after the snapshot has been deleted. When the faults are over, it reads each snapshot once more.
  */
 final class SimSnapshotReader {
     private final SimClient client;
     private final SimCluster cluster;
     private final TreeMap<ChunkPosition, OldChunk> kept = new TreeMap<>();
 
-    /** The last epoch of each chunk in which this reader could not go on. */
+    /** The last epoch of each chunk in which this reader could not continue. */
     private final TreeMap<ChunkPosition, Long> ended = new TreeMap<>();
 
     private final TreeSet<ChunkPosition> readAfterFaults = new TreeSet<>();

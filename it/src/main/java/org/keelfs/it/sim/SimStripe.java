@@ -14,8 +14,9 @@ import org.keelfs.model.SectorRun;
 import org.keelfs.schema.PackRow;
 
 /**
- * The contents of a pack under the code 2+1. Each sector is a number of 16 bits, and each fragment
- * is one number. A fragment's hash is that number, so the row of a pack tells its true contents.
+ * The contents of an erasure-coded chunk (pack) under the 2+1 code. Each sector is a 16-bit number,
+ * and each fragment is one number. A fragment's hash is that number itself, so that the row of a
+ * pack reveals its true contents.
  */
 record SimStripe(long stream) {
     static final ErasureCode CODE = ErasureCode.XOR;
@@ -39,7 +40,7 @@ record SimStripe(long stream) {
         return new SimStripe(data.applyAsLong(0) | (data.applyAsLong(1) << Byte.SIZE));
     }
 
-    /** Null with fewer than k fragments. */
+    /** Decodes the stripe, or returns null if there are fewer than k fragments. */
     static @Nullable SimStripe decode(Map<Integer, Long> fragments) {
         long all = fragments.values().stream().reduce(0L, (a, b) -> a ^ b);
         return fragments.size() < CODE.data() ? null : decode(i -> fragments.getOrDefault(i, all));

@@ -22,9 +22,14 @@ import org.keelfs.model.InodeId;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 import org.rocksdb.RocksDBException;
 
-/** The checks at the end of a run, when all faults are over and all files are closed. */
+/**
+ * Checks the cluster at the end of a run, when all faults are over and all files are closed. It
+ * looks for leaked inodes and recalls, verifies the files through a fresh mount, and checks the
+ * servers and the audit log. Some runs then restore a backup, or remove all files and check that
+ * nothing is left.
+ */
 final class FinalChecks {
-    /** Time for the mounts to send what they still have, and to release their pins. */
+    /** Time for the mounts to send their pending changes and to release their pins. */
     private static final long SETTLE_NS = 20 * S;
 
     private final Simulation simulation;
@@ -60,7 +65,7 @@ final class FinalChecks {
         }
     }
 
-    /** No recall may be in progress, and no inode may be alive without a name. */
+    /** Checks that no recall is in progress, and that every live inode has a directory entry. */
     private void checkLeaksOfMounts(List<MountHost> mounts) {
         boolean recalls = SeededScheduler.active().waitingThreads().contains("LeaseReturns.");
         journal.check(!recalls, "a recall never ends", () -> "see the waiting threads");
@@ -85,7 +90,10 @@ final class FinalChecks {
         }
     }
 
-    /** A restore rightly leaves findings about the entries that it has lost, but no others. */
+    /**
+     * After a restore, the audit log is expected to report the entries that were lost, but nothing
+     * else.
+     */
     private void checkAuditLog() {
         if (journal.count("$ keelfs metadata restore") == 0) {
             cluster.require("audit verify");

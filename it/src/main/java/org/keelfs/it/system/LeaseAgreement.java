@@ -19,11 +19,12 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 
 /**
- * Ends the run if a mount uses a lease that the leader does not know. The leader would not recall
+ * Fails the run if a mount uses a lease that the leader does not know. The leader would not recall
  * that lease, so the mount could serve stale data or be unable to store its own.
  *
- * <p>The two sides rightly differ for a moment, for example while the creation of a file is queued.
- * So a difference counts only if it lasts while the mount has no calls and there is no fault.
+ * <p>The two sides may legitimately differ for a moment, for example while the creation of a file
+ * is queued. A difference is therefore reported only if it persists while the mount has no calls
+ * and there is no fault.
  */
 final class LeaseAgreement implements Runnable {
     /** A queued command is sent after 200 ms. */

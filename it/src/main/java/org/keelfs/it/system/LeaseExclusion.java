@@ -16,10 +16,10 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 
 /**
- * Ends the run if a mount may use a lease while the server has granted a conflicting one to another
- * mount. Unlike the difference that {@link LeaseAgreement} looks for, this must never happen, not
- * even for a moment or during a fault. The check needs a single metadata server, because a former
- * leader's table is rightly out of date.
+ * Fails the run if a mount may use a lease while the server has granted a conflicting one to
+ * another mount. Unlike the difference that {@link LeaseAgreement} looks for, this must never
+ * happen, not even for a moment or during a fault. The check needs a single metadata server,
+ * because a former leader's table is legitimately out of date.
  */
 record LeaseExclusion(Simulation simulation) implements Runnable {
     private static final long PAUSE_NS = 10 * MS;
@@ -43,7 +43,7 @@ record LeaseExclusion(Simulation simulation) implements Runnable {
         if (mount.process().newest(Leases.class) instanceof Leases leases
                 && leases.remainingNs() > 0) {
             List<String> conflicts;
-            JdkHooks.unscheduledDepth++; // No other thread runs meanwhile, but the clocks show 0.
+            JdkHooks.unscheduledDepth++; // No other thread runs here, but the clocks read 0.
             try {
                 conflicts = conflicts(mount, leases);
             } finally {

@@ -8,13 +8,14 @@ import org.keelfs.it.system.host.VirtualTime;
 import org.keelfs.it.system.kernel.FuseConnection.Request;
 
 /**
- * Ends the run when a call waits for too long. This finds deadlocks, also those across hosts that a
- * timeout would eventually break. Time counts only while no fault is in progress.
+ * Fails the run when a call waits for too long. This finds deadlocks, including those across hosts
+ * that a timeout would eventually break. Waiting time is measured only while no fault is in
+ * progress.
  */
 final class ProgressCheck implements Runnable {
     private static final long CALM_LIMIT_NS = 5 * S;
 
-    /** An election, the grace period of 12 s after it, and the repetition of the call. */
+    /** Allows for an election, the grace period of 12 s after it, and the retry of the call. */
     private static final long AFTER_FAULT_LIMIT_NS = 25 * S;
 
     /** A lock has many holders in turn, and each may be delayed. */

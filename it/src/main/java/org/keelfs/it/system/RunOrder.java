@@ -6,14 +6,14 @@ import java.util.TreeMap;
 import org.keelfs.it.system.host.Choices;
 
 /**
- * What a {@link SimulatorWorker} is to run.
+ * The description of one run, as it is sent to a {@link SimulatorWorker}.
  *
- * @param settings replace those that the seed would choose
+ * @param settings overrides for the settings that the seed would choose
  * @param scene a method as CLASS#METHOD, which takes the {@link Simulation}; empty for random
  *     faults
- * @param log the file that gets all events if the run fails
- * @param alwaysLogs whether it gets them after a success too
- * @param debug the package or class whose DEBUG lines are among the events; empty for none
+ * @param log the file to which all events are written if the run fails
+ * @param alwaysLogs whether the events are also written after a successful run
+ * @param debug the package or class whose DEBUG lines are included in the events; empty for none
  */
 public record RunOrder(
         long seed,

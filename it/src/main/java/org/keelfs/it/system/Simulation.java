@@ -20,9 +20,9 @@ import org.keelfs.it.system.workload.Administrator;
 import org.keelfs.it.system.workload.Applications;
 
 /**
- * One run of the simulator. It starts a cluster and its programs, plays a script, and then checks
- * what is left. The script is either {@link #playRandomly} or a <i>scene</i>: a test that injects
- * particular faults. All checks apply to both.
+ * One run of the simulator. It starts a cluster and its simulated applications, plays a script, and
+ * then checks the final state. The script is either {@link #playRandomly} or a <i>scene</i>: a test
+ * that injects particular faults. All checks apply to both.
  */
 public final class Simulation {
     /** What happens between the start of the programs and the final checks. */
@@ -156,8 +156,9 @@ public final class Simulation {
     }
 
     /**
-     * The races of a reclaim need many restarts in the middle of calls, but no long ones. A reclaim
-     * that has to be repeated after a reset is easily overtaken by the mount's other requests.
+     * Restarts the leader several times, because the races of a reclaim need many short restarts in
+     * the middle of calls. New connections are also reset, because a reclaim that has to be retried
+     * is easily overtaken by the mount's other requests.
      */
     private void restartRepeatedly() {
         if (restartsPerRound == 0) {

@@ -36,12 +36,12 @@ import org.keelfs.it.system.weave.WeavingException;
 import org.slf4j.LoggerFactory;
 
 /**
- * The main class of the JVM with the woven classes. It reads one {@link RunOrder} per line of its
- * standard input, and answers each with a {@link RunReport}, both as JSON. {@link WorkerJvm} is the
- * other side.
+ * The main class of the JVM that runs the instrumented (woven) classes. It reads one {@link
+ * RunOrder} per line of its standard input, and replies to each with a {@link RunReport}, both as
+ * JSON. {@link WorkerJvm} is the parent's side of this protocol.
  */
 final class SimulatorWorker {
-    /** The starts of the answers. Other lines come from the JVM itself. */
+    /** Prefixes of the reply lines. Other lines come from the JVM itself. */
     static final String REPORT = "report ";
 
     static final String REFUSAL = "refusal ";

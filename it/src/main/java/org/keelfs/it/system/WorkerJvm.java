@@ -23,9 +23,9 @@ import org.keelfs.it.system.weave.Weaver;
 import org.keelfs.it.system.weave.WeavingException;
 
 /**
- * Runs simulations in a child JVM that has the woven classes, one after the other. The child is
- * replaced after a failure, and from time to time because killed processes leak pooled buffers. One
- * thread calls {@link #run}; any thread may close it.
+ * Runs simulations, one after the other, in a child JVM that has the instrumented (woven) classes.
+ * The child is replaced after a failure, and also periodically, because killed processes leak
+ * pooled buffers. One thread calls {@link #run}; any thread may close it.
  */
 public final class WorkerJvm implements AutoCloseable {
     private static final int RUNS_PER_JVM = 150;
@@ -42,8 +42,9 @@ public final class WorkerJvm implements AutoCloseable {
                     "-ea:org.keelfs...",
                     "-XX:+UnlockDiagnosticVMOptions",
                     "-XX:+UnlockExperimentalVMOptions",
-                    // These make a run independent of the host: identity hashes order hash tables,
-                    // and the numbers of cores and of bytes of heap size pools and caches.
+                    // These flags make a run independent of the host: identity hashes determine
+                    // the order of hash tables, and the core count and heap size determine the
+                    // sizes of pools and caches.
                     "-XX:hashCode=2",
                     "-XX:ActiveProcessorCount=2",
                     "-Xmx2g",

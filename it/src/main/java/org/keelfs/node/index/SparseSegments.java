@@ -15,7 +15,10 @@ import org.keelfs.register.ReplicaState;
  * writes the index without a log.
  */
 public final class SparseSegments {
-    /** Above all ids that the metadata server has drawn. It leaves such chunks alone. */
+    /**
+     * Higher than all chunk IDs that the metadata server has allocated. The server ignores such
+     * chunks.
+     */
     private static final long FIRST_CHUNK = 1L << 40;
 
     /** Runs of 1 MiB that fit a segment. */
@@ -28,7 +31,7 @@ public final class SparseSegments {
 
     private SparseSegments() {}
 
-    /** Adds segments that are holes, and a chunk for each of them. */
+    /** Adds segments as sparse files, and a chunk for each of them. */
     public static void add(Path store, int count) throws IOException {
         try (var index = new IndexFile(store.resolve("index"), 8 << 20)) {
             int first = LogPosition.segment(index.checkpointPosition()) + 10;

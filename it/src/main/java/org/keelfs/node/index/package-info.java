@@ -1,4 +1,4 @@
-/** A tool of scripts/scale that needs the inside of the index of a node. */
+/** A tool for scripts/scale that needs access to the internals of a storage node's index. */
 @NullMarked
 package org.keelfs.node.index;
 

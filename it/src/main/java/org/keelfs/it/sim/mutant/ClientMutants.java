@@ -29,11 +29,11 @@ import org.keelfs.register.WriteOutcome;
 import org.keelfs.register.WriteRound;
 import org.keelfs.replicaset.CatchUp;
 
-/** Clients that break one rule. */
+/** Mutants of the client, each of which deliberately breaks one protocol rule. */
 final class ClientMutants {
     private ClientMutants() {}
 
-    /** Another session object. */
+    /** Substitutes a different implementation of the chunk session. */
     static final class WithSession extends SimRules {
         private final Function<SessionParts, ChunkSession> maker;
 
@@ -60,7 +60,9 @@ final class ClientMutants {
         }
     }
 
-    /** Goes on in the epoch of another writer, but not above its timestamps. */
+    /**
+     * Continues in the epoch of another writer, but without staying above that writer's timestamps.
+     */
     static final class TakesOverBelow extends SimRules.SimSession {
         TakesOverBelow(SimRules.SessionParts parts) {
             super(
@@ -116,7 +118,7 @@ final class ClientMutants {
         }
     }
 
-    /** A counter above what was seen, but not above this session's own. */
+    /** Chooses a counter above the one that was seen, but not above this session's own. */
     static final class CounterReused extends SimRules {
         @Override
         public CounterSource counters() {
@@ -147,7 +149,7 @@ final class ClientMutants {
         }
     }
 
-    /** An INSTALL that answered HAVE is taken for applied. */
+    /** Treats an INSTALL as applied although the reply was HAVE. */
     static final class HaveTakenForApplied extends SimRules {
         @Override
         public CatchUp catchUp(ChunkSession session, NodeId target, RoundTimes times) {
@@ -161,7 +163,7 @@ final class ClientMutants {
         }
     }
 
-    /** OPEN after the first INSTALL. */
+    /** Considers the chunk OPEN after the first INSTALL. */
     static final class OpensEarly extends SimRules {
         @Override
         public SealRound seal(SealPlan plan) {
@@ -236,7 +238,7 @@ final class ClientMutants {
         }
     }
 
-    /** Takes the answer of one replica, though the lease has run out. */
+    /** Accepts the reply of a single replica although the lease has expired. */
     static final class IgnoresLease extends SimRules {
         @Override
         public ReadRound.ReadLease readLease(ReadRound.ReadLease held) {

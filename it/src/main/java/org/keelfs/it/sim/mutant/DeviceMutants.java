@@ -16,7 +16,10 @@ import org.keelfs.schema.Tables;
 final class DeviceMutants {
     private DeviceMutants() {}
 
-    /** In a later epoch a write begins anew, though a read may have seen it. */
+    /**
+     * Restarts a write with a new timestamp in a later epoch, although a read may already have seen
+     * it.
+     */
     static final class NewTimestampAfterStale extends SimRules {
         @Override
         public SharedWriteRound repeat(ChunkSession session, ValueRun sent, RoundTimes times) {
@@ -26,7 +29,7 @@ final class DeviceMutants {
         }
     }
 
-    /** A host goes on reading a frozen chunk, though another host may have a copy by now. */
+    /** A host keeps reading a frozen chunk, although another host may have a copy by now. */
     static final class KeepsFrozen extends SimRules {
         @Override
         public boolean hostKeeps(@Nullable ChunkRow frozen) {
@@ -34,7 +37,7 @@ final class DeviceMutants {
         }
     }
 
-    /** A host goes on reading zeros, though another host may have made the chunk by now. */
+    /** A host keeps reading zeros, although another host may have created the chunk by now. */
     static final class KeepsAbsent extends SimRules {
         @Override
         public boolean hostKeeps(@Nullable ChunkRow frozen) {
@@ -42,7 +45,7 @@ final class DeviceMutants {
         }
     }
 
-    /** A SHARED epoch is drawn, and the inode keeps its version. */
+    /** Allocates a SHARED epoch without changing the inode's version. */
     static final class DrawKeepsVersion extends SimRules {
         @Override
         public @Nullable ChunkRow apply(ChunkChange change, Tables tables) {

@@ -8,8 +8,9 @@ import org.keelfs.it.sim.SimRules;
 import org.keelfs.register.RegisterReply;
 
 /**
- * DESIGN, "How it is tested": each variant breaks one rule and must be caught within some seeds of
- * its scenario. The simulator has no real store, so the store's variants are in BrokenStoreTest.
+ * The deliberately broken variants of the protocol, each with a scenario that exposes its bug
+ * (DESIGN, "How it is tested"). Each variant breaks one rule and must be caught within some seeds
+ * of its scenario. The simulator has no real store, so the store's variants are in BrokenStoreTest.
  */
 public enum Mutant {
     /** Nothing is broken. */
@@ -305,7 +306,10 @@ public enum Mutant {
         return SimCluster.run(seed, options(seed), rules.get(), tracing);
     }
 
-    /** The first seed from 1 that this variant fails, 0 when none up to the limit does. */
+    /**
+     * Returns the first seed, counting from 1, with which this variant fails, or 0 if there is none
+     * up to the limit.
+     */
     public long caughtBy(long seedsMax) {
         for (long seed = 1; seed <= seedsMax; seed++) {
             if (run(seed, false).violation() != null) {
@@ -361,7 +365,7 @@ public enum Mutant {
         o.copyPercent = 40;
     }
 
-    /** Evicted sessions go on, and do not know of their eviction yet. */
+    /** Evicted sessions keep running, unaware of their eviction. */
     private static void evictions(SimOptions o) {
         o.freezePercent = 50;
         o.isolatePercent = 20;

@@ -25,11 +25,11 @@ import org.keelfs.register.SectorHash;
 import org.keelfs.register.ValueRun;
 import org.keelfs.replicaset.ReplicaPull;
 
-/** Storage nodes that break one rule. */
+/** Mutants of the storage node, each of which deliberately breaks one protocol rule. */
 final class NodeMutants {
     private NodeMutants() {}
 
-    /** A replica that answers requests with wrong effects. */
+    /** A replica that handles requests with faulty effects. */
     private static final class WrongReplica<R> extends ReplicaRegister<R> {
         private final UnaryOperator<ReplicaEffects<R>> fault;
 
@@ -69,7 +69,10 @@ final class NodeMutants {
         }
     }
 
-    /** All replies leave at once, or only those of requests that store nothing. */
+    /**
+     * Sends replies without waiting for durability: either all replies, or only those to requests
+     * that store nothing.
+     */
     static final class RepliesBeforeDurable extends SimRules {
         private final boolean alsoOfAppends;
 
@@ -146,7 +149,7 @@ final class NodeMutants {
         }
     }
 
-    /** A catch-up replaces a value that was written meanwhile. */
+    /** A catch-up overwrites a value that was written concurrently. */
     static final class PullOverwrites extends SimRules {
         @Override
         public <R> ReplicaRegister<R> replica(ReplicaTable table) {
@@ -203,7 +206,7 @@ final class NodeMutants {
         return table.state(chunk) instanceof ReplicaState state ? state.promised() : 0;
     }
 
-    /** A catch-up goes on after a later promise. */
+    /** A catch-up continues after a later promise. */
     static final class PullIgnoresPromise extends SimRules {
         @Override
         public <R> ReplicaRegister<R> replica(ReplicaTable table) {

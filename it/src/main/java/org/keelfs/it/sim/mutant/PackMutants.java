@@ -23,7 +23,11 @@ import org.keelfs.schema.Fragment;
 import org.keelfs.schema.PackRow;
 import org.keelfs.schema.Tables;
 
-/** Packers, readers of packs and metadata servers that break one rule. */
+/**
+ * Deliberately broken variants of the packer, the readers and the metadata server, each of which
+ * violates one rule for erasure-coded chunks (packs). The protocol simulator must detect each of
+ * them.
+ */
 final class PackMutants {
     private PackMutants() {}
 
@@ -40,7 +44,7 @@ final class PackMutants {
         }
     }
 
-    /** A writer goes on in the epoch that a packer has read. */
+    /** Lets a writer continue in the epoch that a packer has already read. */
     static final class TakesOverAfterFreeze extends SimRules {
         @Override
         public LayoutRules layoutRules() {
@@ -61,7 +65,7 @@ final class PackMutants {
         }
     }
 
-    /** Nodes are told to drop the replicas while a power cut can take the commit back. */
+    /** Tells nodes to drop the replicas while a power failure can still undo the commit. */
     static final class DropsBeforeSync extends SimRules {
         @Override
         public boolean syncsBeforeDrops() {
@@ -69,7 +73,10 @@ final class PackMutants {
         }
     }
 
-    /** A fragment without a row is an orphan, even while its packer works. */
+    /**
+     * Treats a fragment without a database row as an orphan, even while its packer is still
+     * working.
+     */
     static final class DropsPending extends SimRules {
         @Override
         public PackDrafts drafts() {
@@ -82,7 +89,7 @@ final class PackMutants {
         }
     }
 
-    /** Only bytes hide the pack. */
+    /** Lets only written data override the pack, so that a hole is read from the pack. */
     static final class HoleFromPack extends SimRules {
         @Override
         public UncoveredSectors uncovered(SectorRun run) {
@@ -97,7 +104,7 @@ final class PackMutants {
         }
     }
 
-    /** The pack answers when the replicas over it do not. */
+    /** Reads from the pack when the replicas that overlay it do not respond. */
     static final class SilenceIsUnwritten extends SimRules {
         @Override
         public ReadOutcome overPack(ReadOutcome outcome, long pack) {

@@ -15,7 +15,7 @@ import org.keelfs.schema.Tables;
 final class ResizeMutants {
     private ResizeMutants() {}
 
-    /** A majority of the new size has to promise. */
+    /** Requires promises only from a majority of the new set size. */
     static final class CountsByNewSize extends SimRules {
         @Override
         public SealRound setChange(SealPlan plan) {
@@ -29,7 +29,7 @@ final class ResizeMutants {
         }
     }
 
-    /** The nodes of the new set promise. */
+    /** Collects the promises from the nodes of the new replica set. */
     static final class JoiningNodesVote extends SimRules {
         @Override
         public SealRound setChange(SealPlan plan) {

@@ -21,11 +21,11 @@ import org.keelfs.schema.GarbageRow;
 import org.keelfs.schema.Tables;
 import org.keelfs.security.capability.CapabilityPermissions;
 
-/** Metadata servers that break one rule. */
+/** Deliberately broken metadata servers, each of which violates one protocol rule. */
 final class ServerMutants {
     private ServerMutants() {}
 
-    /** The last hint is good for ever. */
+    /** Keeps using the last hint indefinitely. */
     static final class HintOutlivesWriter extends SimRules {
         private @Nullable Hint last;
 
@@ -38,8 +38,8 @@ final class ServerMutants {
     }
 
     /**
-     * An epoch is sealed twice: by two sessions, or by one that lost its state in between. The
-     * second seal does not mind the first.
+     * Seals an epoch twice: by two sessions, or by one that lost its state in between. The second
+     * seal ignores the first.
      */
     static final class SealsTwice extends SimRules {
         private final boolean bySameSession;
@@ -142,7 +142,7 @@ final class ServerMutants {
         }
     }
 
-    /** A copy does not keep the frozen chunk that it begins with. */
+    /** Lets a copy drop its reference to the frozen chunk from which it originates. */
     static final class DropsOrigin extends SimRules {
         @Override
         public @Nullable ChunkRow apply(ChunkChange change, Tables tables) {
@@ -165,7 +165,10 @@ final class ServerMutants {
         }
     }
 
-    /** The epoch of a former limited writer goes on: for the live file, or for a snapshot. */
+    /**
+     * Continues the epoch of a former unprivileged writer, either for the live file or for a
+     * snapshot.
+     */
     static final class IgnoresExposure extends SimRules {
         private final boolean inSnapshot;
 

@@ -83,7 +83,10 @@ public final class Simulate implements Callable<Integer> {
         return packs ? Mutant.NONE_WITH_PACKS : Mutant.NONE;
     }
 
-    /** Returns the number of seeds that have failed. Prints a single seed, and each failed one. */
+    /**
+     * Runs a range of seeds and returns how many failed. Prints the details of each failed seed,
+     * and of a seed that is run alone.
+     */
     private long play(String range) {
         int dots = range.indexOf("..");
         long from = Long.parseLong(dots < 0 ? range : range.substring(0, dots));

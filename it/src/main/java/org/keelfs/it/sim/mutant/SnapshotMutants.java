@@ -19,7 +19,7 @@ import org.keelfs.schema.Tables;
 final class SnapshotMutants {
     private SnapshotMutants() {}
 
-    /** The real object, but with another answer to the method of this name. */
+    /** Returns a proxy for the real object that overrides the result of the named method. */
     private static <T> T except(
             Class<T> type, T real, String name, Function<Object[], Object> answer) {
         return type.cast(
@@ -59,7 +59,7 @@ final class SnapshotMutants {
         }
     }
 
-    /** A client answers YIELD, and goes on in its epochs. */
+    /** A client acknowledges YIELD, but continues in its epochs. */
     static final class KeepsLayouts extends SimRules {
         @Override
         public boolean isYielded(long yieldsBefore, long yields) {
@@ -67,7 +67,7 @@ final class SnapshotMutants {
         }
     }
 
-    /** YIELD spares a layout that is on its way. */
+    /** YIELD does not invalidate a layout that is still in flight. */
     static final class KeepsLateLayouts extends SimRules {
         @Override
         public long yieldsBefore(long asked, long answered) {
@@ -131,7 +131,7 @@ final class SnapshotMutants {
         }
     }
 
-    /** After a deletion a writer goes on in the epoch that the snapshot's reader still has. */
+    /** After a deletion, a writer continues in the epoch that the snapshot's reader still uses. */
     static final class TakesOverAfterReader extends SimRules {
         @Override
         public LayoutRules layoutRules() {

@@ -3,7 +3,7 @@ package org.keelfs.it.system.cluster;
 import org.keelfs.it.system.host.VirtualHost;
 import org.keelfs.it.system.host.VirtualProcess;
 
-/** A host with one daemon of Keelfs, which a fault can hit. */
+/** A simulated host that runs one Keelfs daemon, and into which a fault can be injected. */
 public sealed interface ClusterMember permits ServerHost, MountHost {
     VirtualHost host();
 

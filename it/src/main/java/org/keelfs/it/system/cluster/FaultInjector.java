@@ -18,7 +18,9 @@ import org.keelfs.it.system.host.VirtualNetwork;
 import org.keelfs.it.system.host.VirtualTime;
 
 /**
- * Injects faults, either chosen by the seed or by a scene, and knows which ones are in progress.
+ * Injects faults into the simulated cluster, chosen either by the seed or by a scene (a scripted
+ * test). It also tracks which faults are in progress and when the last one ended, so that the
+ * checks can tell expected errors and delays from bugs.
  */
 public final class FaultInjector {
     /** The hosts that a random fault hits. */
@@ -126,7 +128,10 @@ public final class FaultInjector {
         return active.isEmpty() ? lastEndNs : VirtualTime.now();
     }
 
-    /** Whether each fault since this time has begun after it, is in progress, and hits a mount. */
+    /**
+     * Whether every fault since the given time began after that time, is still in progress, and
+     * affects a mount.
+     */
     public boolean hasOnlyNewFaultsOfMountsSince(long sinceNs) {
         return lastEndNs < sinceNs
                 && !wasFullSince(0)
@@ -143,9 +148,10 @@ public final class FaultInjector {
     }
 
     /**
-     * Begins one of this seed's faults. Returns null if none fits those in progress.
+     * Begins one of the faults that this seed has enabled. Returns null if none is compatible with
+     * the faults in progress.
      *
-     * @param mount the victim if the fault hits a mount; null for any
+     * @param mount the victim if the fault hits a mount; null for any mount
      */
     public @Nullable Injected beginRandom(@Nullable MountHost mount) {
         for (int attempt = 0; attempt < 50 && !kinds.isEmpty() && !targets.isEmpty(); attempt++) {
@@ -182,8 +188,8 @@ public final class FaultInjector {
     }
 
     /**
-     * Two storage nodes may fail together only if they are dead. With other faults the metadata
-     * server would not know why a mount cannot store its data, and would rightly suspend it.
+     * Two storage nodes may fail together only if both are killed. With other faults, the metadata
+     * server would not know why a mount cannot store its data, and would legitimately suspend it.
      */
     private boolean isAllowed(FaultKind kind, List<? extends ClusterMember> victims) {
         for (Injected other : active) {

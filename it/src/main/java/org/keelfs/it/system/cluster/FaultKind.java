@@ -1,6 +1,6 @@
 package org.keelfs.it.system.cluster;
 
-/** What can happen to a host. {@link FaultInjector} does it. */
+/** The faults that {@link FaultInjector} can inject into a host. */
 public enum FaultKind {
     /** SIGKILL for the daemon, which is restarted at the end of the fault. */
     KILL,
@@ -35,16 +35,16 @@ public enum FaultKind {
     /** Each sync takes between 20 ms and 3 s longer. */
     SLOW_DISK,
 
-    /** No sync ends. */
+    /** No sync completes. */
     HUNG_DISK,
 
-    /** Another program takes all or nearly all of the free space. */
+    /** Another application takes all or nearly all of the free space. */
     FULL_DISK,
 
     /** The wall clock is set forward or back by up to 10 minutes. */
     CLOCK_STEP;
 
-    /** Whether the host's peers may get no answers. */
+    /** Whether the host may become unresponsive to its peers. */
     boolean silences() {
         return compareTo(SPLIT) <= 0;
     }

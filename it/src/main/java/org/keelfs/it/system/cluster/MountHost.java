@@ -34,10 +34,11 @@ import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
 
 /**
- * A host that mounts the volume: the real {@link ClientStack} below a {@link KernelModel}.
+ * A host that mounts the volume, with the real {@link ClientStack} below a {@link KernelModel}.
  *
- * <p>The host is <i>absent</i> from the start of a fault that may cost it its session, until it has
- * answered a call again. Only an absence excuses the errors that report lost changes.
+ * <p>The host is called <i>absent</i> from the start of a fault that may cost it its session until
+ * it has replied to a call again. The checks accept errors that report lost changes only if there
+ * has been such an absence.
  */
 public final class MountHost implements ClusterMember {
     /** The log lines with which a mount reports a loss. */
@@ -182,7 +183,9 @@ public final class MountHost implements ClusterMember {
         absences++;
     }
 
-    /** Notes the end of that fault, and waits until the mount has resumed. */
+    /**
+     * Records the end of the fault that began an absence, and waits until the mount has resumed.
+     */
     public void endAbsence() {
         VirtualTime.sleep(NOTICE_NS);
         UserProcess probe = kernel().startProcess();
@@ -208,7 +211,7 @@ public final class MountHost implements ClusterMember {
         return absences > 0 || returnedNs >= sinceNs;
     }
 
-    /** Whether a loss may have hit this inode that no fsync had reported at this time. */
+    /** Whether this inode may have suffered a loss that no fsync had reported by the given time. */
     public boolean mayHaveUnreportedLoss(InodeId inode, long atNs) {
         return hasBeenAbsent() && reported.getOrDefault(inode, Long.MAX_VALUE) > atNs;
     }
@@ -218,7 +221,10 @@ public final class MountHost implements ClusterMember {
         reported.putIfAbsent(inode, VirtualTime.now());
     }
 
-    /** The server ends a deadlock by suspending a mount. Faults can hide that from the clock. */
+    /**
+     * Fails the run if the session ended without a recent fault. The server breaks a deadlock by
+     * suspending a mount, and faults can hide such a deadlock from the time limits.
+     */
     void onSessionEnded() {
         journal.check(
                 journal.calls() == 0 || wasAbsentSince(VirtualTime.now() - 10 * S),
@@ -227,7 +233,8 @@ public final class MountHost implements ClusterMember {
     }
 
     /**
-     * A flush for a snapshot also names a file that a conflict takes away while the flush waits.
+     * Whether an ERROR line is expected from this mount. A flush for a snapshot also reports a file
+     * that is lost to a conflict while the flush waits.
      */
     boolean mayLogError(VirtualHost logging, String format) {
         boolean failedFlush =

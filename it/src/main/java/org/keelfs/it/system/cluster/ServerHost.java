@@ -32,7 +32,8 @@ public final class ServerHost implements ClusterMember {
     private @Nullable AutoCloseable running;
 
     /**
-     * A server may give up when its disk is full. This excuse lasts until it has been restarted.
+     * A server may exit when its disk is full. Such a failure is tolerated until the server has
+     * been restarted.
      */
     private boolean diskWasFull;
 
@@ -98,7 +99,8 @@ public final class ServerHost implements ClusterMember {
         journal.add(host + " exits: " + failure);
         SeededScheduler.active().after(0, failed::kill);
         if (!diskIsFull) {
-            // As systemd would. While the disk is full, the end of that fault does it.
+            // Restart it, as systemd would. While the disk is full, the end of that fault restarts
+            // it instead.
             SeededScheduler.active()
                     .after(S, () -> host.startProcess().spawn("systemd", this::start));
         }
@@ -109,7 +111,7 @@ public final class ServerHost implements ClusterMember {
         process().kill();
     }
 
-    /** Ends the server in order, as SIGTERM does. */
+    /** Shuts the server down cleanly, as SIGTERM does. */
     public void stop() {
         process()
                 .call(
@@ -121,9 +123,9 @@ public final class ServerHost implements ClusterMember {
     }
 
     /**
-     * Lets another program fill the disk.
+     * Simulates another application that fills the disk.
      *
-     * @return the action that frees the space, and restarts the server if it has given up
+     * @return the action that frees the space, and restarts the server if it has exited
      */
     public Runnable fillDisk(long freeBytes) {
         diskWasFull = true;

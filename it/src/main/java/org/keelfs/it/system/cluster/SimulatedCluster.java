@@ -35,18 +35,22 @@ import org.keelfs.model.Caller;
 import org.keelfs.node.StorageNodeConfig;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 
-/** The real metadata servers, storage nodes and mounts of a run, each on a host of its own. */
+/**
+ * The real metadata servers, storage nodes and mounts of a run, each on its own simulated host.
+ * This class writes their configurations, starts them, and runs real {@code keelfs} commands
+ * against them. It also watches their logs, and fails the run on an unexpected ERROR line.
+ */
 public final class SimulatedCluster {
     public static final String VOLUME = "main";
 
-    /** The user of all processes if the mounts are limited. */
+    /** The user ID of all processes if the mounts are unprivileged. */
     private static final int USER = 1000;
 
     /** The commands that only the owner of a private volume can run. They use the login. */
     private static final Pattern OF_OWNER =
             Pattern.compile("login|volume (create|rekey)|snapshot|pack|restore");
 
-    /** What a mount logs when the server has given up on it. */
+    /** What a mount logs when the server has suspended or ended its session. */
     private static final Pattern SESSION_ENDED =
             Pattern.compile("Session \\d+ (was suspended|is gone): .*");
 
@@ -313,7 +317,7 @@ public final class SimulatedCluster {
         journal.check(isMember, "a new metadata server does not join", server::toString);
     }
 
-    /** The user of all processes on the mounts: root, unless the mounts are limited. */
+    /** The user of all processes on the mounts: root, unless the mounts are unprivileged. */
     public Caller user() {
         return limited || isPrivate ? new Caller(USER, USER, new int[0]) : Caller.ROOT;
     }
@@ -353,9 +357,9 @@ public final class SimulatedCluster {
     }
 
     /**
-     * Gets each line of the product's log.
+     * Receives each line of the product's log, and fails the run on an unexpected error.
      *
-     * @param error the line's format string if its level is ERROR, else empty
+     * @param error the line's format string if its level is ERROR, otherwise empty
      */
     public void onLog(VirtualHost host, String message, String error) {
         if (message.equals(host + " leads")) {

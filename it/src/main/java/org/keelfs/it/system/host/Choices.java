@@ -12,11 +12,11 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * The settings of a run, drawn from its seed. Each seed leaves most features out, so that the
- * remaining ones meet often (Groce et al., "Swarm Testing", ISSTA 2012).
+ * The settings of a run, drawn from its seed. Each seed disables most features, so that the
+ * remaining ones interact often (Groce et al., "Swarm Testing", ISSTA 2012).
  *
  * <p>A setting depends only on the seed and on its name. Adding or overriding one setting therefore
- * leaves the others as they are.
+ * leaves the others unchanged.
  */
 public final class Choices {
     /** The user has overridden a setting that does not exist, or has given it a wrong value. */
@@ -44,12 +44,18 @@ public final class Choices {
         this.narrow = flag("narrow", 50);
     }
 
-    /** 0: no faults; 1: faults that must lose nothing; 2: mounts fail too. */
+    /**
+     * The fault level: 0 means no faults, 1 means only faults that must not lose anything, and 2
+     * means that mounts fail too.
+     */
     public int level() {
         return level;
     }
 
-    /** Whether many programs make few kinds of call on few files, which finds deadlocks soonest. */
+    /**
+     * Whether many programs make only a few kinds of call on a few files, which finds deadlocks
+     * fastest.
+     */
     public boolean isNarrow() {
         return narrow;
     }
@@ -155,7 +161,7 @@ public final class Choices {
         return values.map(String::valueOf).collect(Collectors.joining(separator));
     }
 
-    /** Throws {@link BadSetting} if an override names a setting that nobody has chosen. */
+    /** Throws {@link BadSetting} if an override names a setting that this run does not have. */
     public void requireAllOverridesUsed() {
         for (String name : overrides.keySet()) {
             if (!chosen.containsKey(name)) {

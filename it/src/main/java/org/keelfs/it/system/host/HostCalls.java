@@ -20,9 +20,10 @@ import org.keelfs.wire.proto.MetadataProto.JoinRequest;
 import org.rocksdb.RocksDB;
 
 /**
- * The methods that the woven product and its libraries call in place of the operating system. A
- * method that replaces an instance method takes the receiver first. {@code Redirections} lists the
- * callers.
+ * Replacements for operating system calls, which route disk, socket and process operations to the
+ * simulated host. The instrumented (woven) product and its libraries call them instead of the
+ * originals. A method that replaces an instance method takes the receiver as its first argument.
+ * {@code Redirections} lists the callers.
  */
 public final class HostCalls {
     /** Above the highest process ID of Linux, so that /proc has no such process. */

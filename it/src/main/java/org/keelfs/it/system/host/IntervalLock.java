@@ -54,7 +54,10 @@ public final class IntervalLock {
         return () -> release(own);
     }
 
-    /** Lets all threads pass from now on, because a holder may have been killed. */
+    /**
+     * Disables the lock permanently, so that no thread blocks on a holder that may have been
+     * killed.
+     */
     public void disable() {
         disabled = true;
         claims.forEach(claim -> LockSupport.unpark(claim.thread));

@@ -8,7 +8,10 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** The calls, faults and log lines of a run, and the check that has ended it. */
+/**
+ * The event log of a run: its calls, faults and log lines. Checks report their results here, and
+ * the first one that fails is recorded and ends the run.
+ */
 public final class Journal {
     /**
      * A check that has failed.
@@ -29,14 +32,14 @@ public final class Journal {
         this.scheduler = scheduler;
     }
 
-    /** Adds a line, after the time in seconds. */
+    /** Adds a line, prefixed with the virtual time in seconds. */
     public void add(String line) {
         long us = scheduler.nowNs() / VirtualTime.US;
         String fraction = Long.toString(1_000_000 + us % 1_000_000).substring(1);
         lines.add(us / 1_000_000 + "." + fraction + " " + line);
     }
 
-    /** Counts a request that a mount has answered. */
+    /** Counts a request to which a mount has replied. */
     public void onCall(long tookNs) {
         calls++;
         longestCallNs = Math.max(longestCallNs, tookNs);
@@ -67,7 +70,7 @@ public final class Journal {
         return violation;
     }
 
-    /** The number of calls of {@link #check}. A run without any has shown little. */
+    /** The number of calls of {@link #check}. A run without any has verified little. */
     public long comparisons() {
         return comparisons;
     }
@@ -89,7 +92,7 @@ public final class Journal {
         }
     }
 
-    /** Ends the run because of an exception that nobody expects. */
+    /** Ends the run because of an unexpected exception. */
     public void fail(String where, Throwable thrown) {
         var trace = new StringWriter();
         thrown.printStackTrace(new PrintWriter(trace));

@@ -7,9 +7,9 @@ import java.util.SplittableRandom;
 import org.keelfs.it.system.jdk.JdkHooks;
 
 /**
- * Decides at which preemption points a thread is interrupted, and for how long. A point is chosen
- * less often with each time that it has been chosen, so that rare code, where most races hide, gets
- * as much attention as hot loops.
+ * Decides at which preemption points a thread is interrupted, and for how long. Each time a point
+ * is chosen, it becomes less likely to be chosen again, so that rarely executed code, where most
+ * races hide, gets as much attention as hot loops.
  */
 public final class Preemption {
     /** The weaver numbers the points below this limit. */
@@ -51,7 +51,7 @@ public final class Preemption {
      * Starts preempting in the current run.
      *
      * @param firstSpacing a point is first chosen within about this many passes
-     * @param longestNs for which a preempted thread stands still
+     * @param longestNs the longest time for which a preempted thread is stalled
      */
     public static void enable(int firstSpacing, long longestNs) {
         spacing = firstSpacing;

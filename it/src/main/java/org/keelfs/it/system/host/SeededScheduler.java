@@ -31,7 +31,7 @@ public final class SeededScheduler implements JdkHooks.Engine {
     /** The time that a step takes. Without it, a thread that spins would stop the clock. */
     private static final long STEP_NS = 2 * US;
 
-    /** A slow thread is delayed only so often, so that it causes no timeouts. */
+    /** A slow thread is delayed only this many times, so that it causes no timeouts. */
     private static final int SLOW_STEPS = 4;
 
     private static final long DELAY_MAX_NS = 1L << 60;
@@ -258,7 +258,10 @@ public final class SeededScheduler implements JdkHooks.Engine {
         return thread;
     }
 
-    /** Stops the calling thread for this time. Neither an interrupt nor an unpark ends that. */
+    /**
+     * Suspends the calling thread for this duration. Neither an interrupt nor an unpark wakes it
+     * early.
+     */
     public void stall(long durationNs) {
         ScheduledThread caller = Objects.requireNonNull(running);
         caller.stallNs = durationNs;
@@ -266,7 +269,10 @@ public final class SeededScheduler implements JdkHooks.Engine {
         caller.stallNs = 0;
     }
 
-    /** Runs a task that never waits on the carrier thread, after a delay in true time. */
+    /**
+     * Runs a non-blocking task on the carrier thread, after a delay in true time (without the drift
+     * of a host's clock).
+     */
     public void after(long delayNs, Runnable task) {
         var _ = addTimer(delayNs, task);
     }
@@ -327,8 +333,8 @@ public final class SeededScheduler implements JdkHooks.Engine {
     }
 
     /**
-     * Describes each thread that waits inside the product, with its innermost frame first. Threads
-     * that are ready are left out, because the JDK would submit them again for the look.
+     * Describes each thread that waits inside the product, with its innermost frame first. Runnable
+     * threads are omitted, because the JDK would resubmit them when their stack is read.
      */
     public String waitingThreads() {
         var stacks = new ArrayList<String>();

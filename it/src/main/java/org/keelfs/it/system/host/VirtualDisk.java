@@ -37,7 +37,10 @@ public final class VirtualDisk {
     /** The unit that a disk writes atomically. */
     private static final int SECTOR_BYTES = 512;
 
-    /** Linux has written a dirty page by then, with its default vm.dirty_expire_centisecs. */
+    /**
+     * Linux has written back a dirty page after this time, with its default
+     * vm.dirty_expire_centisecs.
+     */
     private static final long WRITE_BACK_NS = 35 * VirtualTime.S;
 
     private final SeededScheduler scheduler;

@@ -8,7 +8,10 @@ import org.keelfs.it.system.jdk.JdkHooks;
 
 /** A machine with its own clocks, disk and processes. */
 public final class VirtualHost {
-    /** The monotonic clocks start here, because the product may take 0 for "never". */
+    /**
+     * The initial value of the monotonic clocks. It is not 0, because the product may use 0 to mean
+     * "never".
+     */
     private static final long BOOTED_NS = 1_000 * S;
 
     /** The wall clocks start at this time since 1970, in January 2027. */

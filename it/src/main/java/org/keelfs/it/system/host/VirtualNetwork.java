@@ -136,7 +136,8 @@ public final class VirtualNetwork {
     }
 
     /**
-     * The host that has last listened on a port. It does not refuse connections if it is cut off.
+     * The host that last listened on a port. If that host is unreachable, connection attempts are
+     * not refused.
      */
     @Nullable VirtualHost hostOf(int port) {
         return hosts.get(port);

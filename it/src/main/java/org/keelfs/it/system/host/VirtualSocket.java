@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 
 /** One end of a connection in the {@link VirtualNetwork}. */
 final class VirtualSocket extends AbstractChannel {
-    /** A sender waits while its peer has not read this much. */
+    /** A sender blocks while its peer has more than this many unread bytes. */
     private static final int WINDOW_BYTES = 2 << 20;
 
     /** The shortest retransmission timeout of Linux. */
@@ -55,7 +55,7 @@ final class VirtualSocket extends AbstractChannel {
     private boolean waitsForWindow;
 
     /**
-     * @param port that has accepted the connection; null for the end that makes it
+     * @param port the port that accepted the connection; null for the connecting end
      */
     VirtualSocket(
             VirtualNetwork network,
@@ -152,7 +152,8 @@ final class VirtualSocket extends AbstractChannel {
         if (!incoming.isEmpty()) {
             dueNs = Math.max(dueNs, incoming.getLast().dueNs);
         }
-        // The link carries 1 GB/s. Small differences in length, as of paths, do not move the time.
+        // The link carries 1 GB/s. The length is rounded, so that small differences, such as those
+        // between paths, do not change the timing.
         incoming.add(new Segment(dueNs + (bytes.length & -(1 << 14)), bytes));
         unreadBytes += bytes.length;
         doBeginRead();

@@ -4,7 +4,10 @@ import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 
-/** The true time of a run, which the hosts' clocks follow more or less closely, in nanoseconds. */
+/**
+ * The true time of a run, in nanoseconds, and ways to wait in it. The clocks of the simulated hosts
+ * may drift from it.
+ */
 public final class VirtualTime {
     public static final long US = 1_000;
     public static final long MS = 1_000 * US;

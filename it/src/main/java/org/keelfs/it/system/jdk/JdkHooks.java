@@ -22,7 +22,7 @@ public final class JdkHooks {
         /** Registers a new virtual thread, and returns the executor that is to run it. */
         Executor adopt(Thread thread);
 
-        /** Runs a task that never waits on the carrier thread, after a delay in nanoseconds. */
+        /** Runs a non-blocking task on the carrier thread, after a delay in nanoseconds. */
         Future<?> setTimer(Runnable task, long delayNs);
 
         /** Runs a task in a new thread of the current process, after a delay in nanoseconds. */

@@ -91,7 +91,7 @@ public final class Descriptor implements AutoCloseable {
     /**
      * write(2) with O_APPEND; returns the number of bytes written.
      *
-     * @param size what the kernel takes for the size of the file
+     * @param size the size of the file as the kernel knows it
      */
     public int append(long size, byte[] bytes) {
         return write(size, bytes, true, flags | OpenFlags.APPEND);
@@ -208,9 +208,9 @@ public final class Descriptor implements AutoCloseable {
     }
 
     /**
-     * Locks or unlocks the whole file; returns false if another lock is in the way.
+     * Locks or unlocks the whole file; returns false if there is a conflicting lock.
      *
-     * @param flock flock(2), else fcntl(2)
+     * @param flock true for flock(2), false for fcntl(2)
      */
     public boolean lock(boolean flock, FileLock.Type type, boolean waits) {
         var lock = new FileLock(flock, type, 0, Long.MAX_VALUE, process.pid());

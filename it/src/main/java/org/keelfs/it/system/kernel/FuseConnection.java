@@ -30,8 +30,8 @@ import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
 
 /**
- * Carries requests from the kernel to a mount's daemon, in place of /dev/fuse and the package
- * {@code fuse.kernel}. Like that package, it first tries a request without permission to wait.
+ * Carries requests from the simulated kernel to a mount's daemon, in place of /dev/fuse and the
+ * package {@code fuse.kernel}. Like that package, it first tries each request in non-blocking mode.
  */
 public final class FuseConnection {
     /** The kernel does not interrupt these requests when their process is killed. */
@@ -45,7 +45,7 @@ public final class FuseConnection {
      * @param text the request with its process and arguments
      */
     public record Request(String name, String text, long sinceNs, CompletableFuture<Object> reply) {
-        /** Whether the request waits for a file lock, which may rightly take any time. */
+        /** Whether the request waits for a file lock, which may legitimately take any time. */
         public boolean isLockWait() {
             return name.equals("setlkw");
         }
@@ -79,8 +79,8 @@ public final class FuseConnection {
     }
 
     /**
-     * Sends SIGKILL to the process of one in so many requests that wait, and of half of those that
-     * hang; to none with 0.
+     * Sends SIGKILL to the calling process for one in {@code oneIn} requests that block, and for
+     * half of those that hang. The value 0 disables this.
      */
     public void killWaitingProcesses(int oneIn) {
         killsOneIn = oneIn;
@@ -90,7 +90,7 @@ public final class FuseConnection {
         return pending;
     }
 
-    /** A reply counts as applied when the process that waits for it has run again. */
+    /** A reply is considered applied once the process that waits for it has run again. */
     BooleanSupplier watchReply() {
         if (!CURRENT.isBound()) {
             return () -> true;
@@ -169,7 +169,7 @@ public final class FuseConnection {
         request.reply.completeExceptionally(new FsException(errno, "answered early"));
     }
 
-    /** The kernel has not taken a reply, so the daemon closes the handle itself. */
+    /** Closes the handle in a reply that the kernel did not accept, as the daemon has to do. */
     private static void releaseUnwanted(FileSystem files, Call call, InodeId inode, Object result) {
         if (result instanceof Opened opened) {
             files.release(call, inode, opened.handle(), 0, false);
@@ -179,8 +179,9 @@ public final class FuseConnection {
     }
 
     /**
-     * Most requests have their reply long before the daemon gives up on a killed one. So every
-     * other process is also killed if its request hangs, as an impatient user would do.
+     * Most requests complete long before the daemon abandons the request of a killed process. Half
+     * of the remaining processes are therefore killed if their request hangs, as an impatient user
+     * would do.
      */
     private void maybeKill(Request request) {
         if (killsOneIn == 0 || UNINTERRUPTIBLE.contains(request.name)) {

@@ -20,9 +20,9 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
 /**
- * The part of Linux with which a mount can deadlock: the locks that the kernel holds during a
- * request, and the invalidations that wait for them. Only dirty mapped pages are cached, so every
- * other call reaches the daemon.
+ * Models the part of Linux with which a mount can deadlock: the locks that the kernel holds during
+ * a request, and the cache invalidations that wait for them. Only dirty mapped pages are cached, so
+ * every other call reaches the daemon.
  */
 public final class KernelModel implements KernelCache {
     public static final int PAGE_BYTES = 4096;

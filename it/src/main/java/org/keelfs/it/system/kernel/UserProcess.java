@@ -281,7 +281,7 @@ public final class UserProcess {
         }
     }
 
-    /** renameat2(2). Does nothing if both names belong to the same inode. */
+    /** renameat2(2). Does nothing if both names refer to the same inode. */
     public void rename(InodeId from, Name oldName, InodeId to, Name newName, int flags) {
         try (Held _ = from.equals(to) ? Held.NONE : kernel.renames.lock(true);
                 Held _ = kernel.lockInodes(from, to)) {

@@ -52,7 +52,7 @@ import org.keelfs.it.system.weave.Redirections.Hook;
  * operation and volatile access of the product. Used by one thread.
  */
 final class ClassWeaver {
-    /** The number of a preemption point is a hash of its place, with this many bits. */
+    /** A preemption point is identified by a hash of its location, with this many bits. */
     private static final int SITE_BITS = 17;
 
     private static final ClassDesc THREAD = ClassDesc.of("java.lang.Thread");
@@ -240,7 +240,8 @@ final class ClassWeaver {
             this.overload = overload;
             this.inJdk = owner.startsWith("java/") || owner.startsWith("sun/");
             this.preemptible = Redirections.isPreemptible(owner);
-            // All processes share a class's monitor, so none may be stopped while it holds one.
+            // All simulated processes share a class's monitor, so none may be stopped while it
+            // holds one.
             boolean locksClass =
                     preemptible
                             && method.flags().has(AccessFlag.STATIC)

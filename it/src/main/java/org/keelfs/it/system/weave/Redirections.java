@@ -9,8 +9,9 @@ import java.util.TreeSet;
 import java.util.regex.Pattern;
 
 /**
- * What the weaver changes. A method is named as {@code package/Class.method}, with {@code /N} after
- * it if only the overload with N parameters is meant.
+ * Lists the methods, calls and fields that the weaver replaces or intercepts, so that a run depends
+ * only on its seed. A method is named as {@code package/Class.method}, followed by {@code /N} if
+ * only the overload with N parameters is meant.
  */
 final class Redirections {
     static final ClassDesc JDK_HOOKS = ClassDesc.of("org.keelfs.it.system.jdk.JdkHooks");
@@ -66,14 +67,15 @@ final class Redirections {
                     host("org/keelfs/client/mount/Host.name", "hostName"),
                     host("org/keelfs/client/mount/Host.number", "hostNumber"),
                     host("org/apache/ratis/util/TimeoutExecutor.getInstance", "ratisTimer"),
-                    // The registry is static, and would keep killed servers for ever.
+                    // The registry is static, and would retain killed servers forever.
                     Map.entry(
                             "org/apache/ratis/util/JmxRegister.register",
                             new Fixed(ConstantDescs.NULL)),
                     // The scheduler does the work of the JDK's unblocker thread.
                     Map.entry("java/lang/VirtualThread.unblockVirtualThreads", NOTHING),
                     Map.entry("java/util/stream/AbstractPipeline.isParallel", FALSE),
-                    // This check makes a signature, which costs more than the rest of a start.
+                    // This check computes a signature, which costs more than the rest of the
+                    // startup.
                     Map.entry("org/keelfs/config/TlsFiles.isKeyOfCertificate", TRUE),
                     Map.entry("org/keelfs/client/data/SystemMemory.residentBytes", new Fixed(0L)),
                     // Netty's global thread would die with the process that happened to start it.
@@ -164,7 +166,10 @@ final class Redirections {
                 : name.endsWith("/RankedLock") || name.contains("/caffeine/");
     }
 
-    /** The members that the weaver must find. Without one of them, runs would not repeat. */
+    /**
+     * The members that the weaver must find. If one of them were missed, runs would not be
+     * reproducible.
+     */
     static Set<String> required() {
         var all = new TreeSet<>(BODIES.keySet());
         all.addAll(TO_TWIN);

@@ -33,13 +33,16 @@ import org.keelfs.node.RunningNode;
 import org.keelfs.rpc.RpcTransport;
 
 /**
- * Writes the woven classes into jars, and keeps them until the JDK, the product or the simulator
- * changes. Several JVMs may use the same directory at once.
+ * Writes the instrumented (woven) classes into jars, and caches them until the JDK, the product or
+ * the simulator changes. Several JVMs may use the same directory at once.
  *
  * <p>The methods throw {@link WeavingException} if a member that has to be woven does not exist.
  */
 public final class Weaver {
-    /** Older jars are deleted when new ones are written. A running search has its jars open. */
+    /**
+     * Jars older than this are deleted when new ones are written. A running search has its jars
+     * open.
+     */
     private static final Duration KEPT = Duration.ofHours(1);
 
     private final Path directory;
@@ -139,7 +142,10 @@ public final class Weaver {
         return member.startsWith("java/") || member.startsWith("sun/");
     }
 
-    /** Generated messages neither synchronize nor use a clock, and weaving them takes long. */
+    /**
+     * Whether the file is a class that is not generated. Generated messages neither synchronize nor
+     * use a clock, and weaving them is slow.
+     */
     private static boolean isWritten(String file) {
         return file.endsWith(".class") && !file.matches(".*/proto/.*|META-INF.*|module-info.*");
     }

@@ -27,8 +27,9 @@ import org.keelfs.it.system.workload.VolumeModel.Frozen;
 import org.keelfs.it.system.workload.VolumeModel.FrozenFile;
 
 /**
- * Runs real {@code keelfs} commands while the programs work. Under faults a command may fail, but
- * the effect of one that has succeeded must last.
+ * Simulates an administrator who runs real {@code keelfs} commands while the programs work. A
+ * command may fail during a fault, but the effect of a successful one must persist, which is
+ * verified at the end of the run.
  */
 public final class Administrator {
     /** The kinds of task. Each seed uses only some of them. */
@@ -196,8 +197,8 @@ public final class Administrator {
     }
 
     /**
-     * A write needs only a majority, so fsck may rightly find a replica that is behind. It also
-     * reports what faults and other tasks do.
+     * Runs fsck while the volume is in use. A write needs only a majority, so fsck may legitimately
+     * find an outdated replica. It also reports the effects of faults and of other tasks.
      */
     private void checkInUse() {
         SimulatedCluster.Finished fsck = cluster.keelfs("fsck");
@@ -285,7 +286,10 @@ public final class Administrator {
         }
     }
 
-    /** The last backup that has succeeded must stay exact, however many fail after it. */
+    /**
+     * Backs up the metadata. The last successful backup must remain exactly restorable, however
+     * many later ones fail.
+     */
     private void backUp() {
         Path file = cluster.files().directory().resolve("backup" + ++nameCount);
         if (volume.freeze(any(volume.slots), () -> backsUpExactly(file)) instanceof Frozen state) {
@@ -293,7 +297,10 @@ public final class Administrator {
         }
     }
 
-    /** A full cluster makes no new hold, and the command then warns that its backup is inexact. */
+    /**
+     * Returns whether an exact backup was made. A full cluster creates no new hold, and the command
+     * then warns that its backup is inexact.
+     */
     private boolean backsUpExactly(Path file) {
         String command = "metadata backup " + file;
         if (!faults.wasFullSince(0)) {
@@ -325,7 +332,10 @@ public final class Administrator {
         }
     }
 
-    /** Replicas get some time to move there. The final checks look for two on one certificate. */
+    /**
+     * Starts a store that reports a false rack and size, and gives replicas some time to move
+     * there. The final checks verify that no certificate has two replicas of a chunk.
+     */
     private void startLyingStore() {
         SimulatedCluster.Finished list = cluster.keelfs("node list --json");
         List<MatchResult> stores = LISTED_STORE.matcher(list.output()).results().toList();
@@ -363,7 +373,7 @@ public final class Administrator {
     /**
      * Destroys the metadata servers, restores the last backup, and checks it.
      *
-     * @param reader a host that has not mounted the volume at present
+     * @param reader a host on which the volume is not currently mounted
      */
     public void restoreBackup(MountHost reader) {
         Backup last = Objects.requireNonNull(backup);

@@ -23,8 +23,9 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
 /**
- * The programs of a run. Each one takes random steps on its mount, and checks their results. They
- * share a budget of calls, so that a run's cost does not depend on its length in virtual time.
+ * Runs the simulated programs that make up the workload. Each one takes random steps on its mount,
+ * and checks their results. They share a budget of calls, so that the cost of a run does not depend
+ * on its length in virtual time.
  */
 public final class Applications {
     private final SimulatedCluster cluster;
@@ -38,22 +39,22 @@ public final class Applications {
     private final List<Locking> lockKinds;
     private final FaultTrigger trigger;
 
-    /** A kind of step is listed as often as it is likely. */
+    /** The enabled kinds of step. Each is repeated in proportion to its probability. */
     private final List<Operation> operations = new ArrayList<>();
 
     private final int programsPerMount;
     private final int descriptorsMax;
     private final long thinkNs;
 
-    /** One in so many waiting calls is killed; 0: none. */
+    /** One in this many blocked calls is killed. The value 0 disables this. */
     private final int killsOneIn;
 
-    /** One in so many steps comes with the reset of a connection; 0: none. */
+    /** One in this many steps also resets a connection. The value 0 disables this. */
     private final int resetsOneIn;
 
     /**
-     * One in so many steps starts a periodic task of the mount; 0: none. Running once a second,
-     * these tasks would hardly ever meet a call.
+     * One in this many steps triggers a periodic task of the mount; 0 disables this. These tasks
+     * normally run once a second, and so would hardly ever race with a call.
      */
     private final int hurryOneIn;
 
@@ -102,9 +103,9 @@ public final class Applications {
             operations.addAll(Collections.nCopies(4 * operations.size(), Operation.APPLICATION));
         }
         if (mayLose) {
-            // The checker knows of no losses.
+            // The linearizability checker cannot model lost writes.
             choices.exclude("calls", operations, Operation.SECTOR::equals, "level=0 or level=1");
-            // It reports the losses of other processes, too.
+            // syncfs also reports the losses of other processes.
             choices.exclude("calls", operations, Operation.SYNCFS::equals, "level=0 or level=1");
         }
         if (!cluster.user().isRoot()) {
@@ -178,7 +179,7 @@ public final class Applications {
         idle.clear();
     }
 
-    /** Waits until at most this many calls are left, and returns false after the limit. */
+    /** Waits until at most this many calls are left in the budget. Returns false on timeout. */
     public boolean awaitBudget(int callsLeft, long limitNs) {
         return VirtualTime.await(
                 limitNs, () -> runningCount == 0 || callsAllowed - journal.calls() <= callsLeft);
@@ -246,7 +247,8 @@ public final class Applications {
                 VirtualTime.sleep(VirtualTime.between(own, 10 * US, thinkNs));
                 disturb();
                 boolean goesOn = errors.attempt(mount, process, () -> step(any(operations)));
-                // An old process has an excuse for any EIO, so it must not live for ever.
+                // Any EIO is tolerated from a process that has lived through an absence of its
+                // mount, so such a process must not live forever.
                 if (!goesOn || (mount.wasAbsentSince(process.startedNs()) && oneIn(20))) {
                     exit();
                     VirtualTime.await(Long.MAX_VALUE, () -> stopping || mount.isMounted());

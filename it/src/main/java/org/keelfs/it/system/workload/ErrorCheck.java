@@ -10,7 +10,10 @@ import org.keelfs.it.system.host.VirtualTime;
 import org.keelfs.it.system.kernel.FailedCall;
 import org.keelfs.it.system.kernel.UserProcess;
 
-/** Ends the run when a call fails without an excuse. Each excuse is as narrow as the manual's. */
+/**
+ * Fails the run when a call returns an error that no injected fault, kill or quota explains. Each
+ * error is tolerated only under the conditions that the manual gives for it.
+ */
 final class ErrorCheck {
     /** Mounts and servers learn of free space with their next heartbeats and renewals. */
     private static final long SPACE_NOTICE_NS = 15 * S;
@@ -32,9 +35,9 @@ final class ErrorCheck {
     }
 
     /**
-     * Runs a step of a process, and judges its error.
+     * Runs a step of a process, and checks that any error is expected.
      *
-     * @return whether the process can go on; it must exit if it was killed or has lost changes
+     * @return whether the process can continue; it must exit if it was killed or has lost changes
      */
     boolean attempt(MountHost mount, UserProcess process, Runnable step) {
         long beganNs = VirtualTime.now();
@@ -61,7 +64,10 @@ final class ErrorCheck {
         };
     }
 
-    /** A file reports its loss to everybody who opens it before the first fsync has done so. */
+    /**
+     * A file reports its loss to every process that opens it before the first fsync has reported
+     * the loss.
+     */
     private boolean reportsEarlierLoss(MountHost mount, UserProcess process, FailedCall failure) {
         boolean isSync = failure.request().startsWith("fsync");
         boolean reports = isSync || String.valueOf(failure.getMessage()).endsWith("write was lost");

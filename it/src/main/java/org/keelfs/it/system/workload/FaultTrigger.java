@@ -32,7 +32,10 @@ final class FaultTrigger {
         this.random = random;
     }
 
-    /** Waits until a host is at a random moment, and returns it. Returns null after the limit. */
+    /**
+     * Picks a random {@link Moment}, waits until a host reaches it, and returns that host. Returns
+     * null on timeout.
+     */
     @Nullable MountHost await(long limitNs) {
         if (awaited != null) {
             return null; // Another fault is waiting.

@@ -8,14 +8,18 @@ import org.keelfs.it.system.host.IntervalLock.Held;
 import org.keelfs.it.system.kernel.UserProcess;
 
 /**
- * What a file must contain.
+ * The expected contents and attributes of a file, against which the results of calls are checked.
  *
- * <p>While the model is <i>exact</i>, calls that conflict take turns, by locks that exist only in
- * the simulator. Each call then has exactly one right result, and all other calls still overlap. A
- * call whose outcome is unknown, such as a killed write, ends the exactness for good.
+ * <p>While the model is <i>exact</i>, conflicting calls are serialized by locks that exist only in
+ * the simulator, called <i>turns</i>. Each call then has exactly one correct result, and all other
+ * calls still overlap. A call whose outcome is unknown, such as a killed write, makes the model
+ * permanently inexact.
  */
 final class FileModel {
-    /** Turns are intervals of bytes. The attributes have the positions after the last byte. */
+    /**
+     * Turns lock byte ranges. The attributes are locked as the positions after the last possible
+     * byte.
+     */
     static final long END = 1L << 50;
 
     static final long OWNER = END + 1;
@@ -52,12 +56,12 @@ final class FileModel {
         return exact ? turns.lock(from, to, exclusive) : Held.NONE;
     }
 
-    /** The turn for all bytes and the size. */
+    /** Locks all bytes and the size. */
     Held turn(boolean exclusive) {
         return turn(0, END, exclusive);
     }
 
-    /** The turn for a range, or for the whole file if the write would change its size. */
+    /** Locks a range, or the whole file if the write would change its size. */
     Held turnToWrite(long offset, long length) {
         Held range = turn(offset, offset + length, true);
         if (offset + length <= size) {

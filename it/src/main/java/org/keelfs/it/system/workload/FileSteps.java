@@ -20,8 +20,8 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
 /**
- * Random calls on one open file. Each one takes its turn, makes the call, and then checks the
- * result against the {@link FileModel} or updates the model.
+ * Random calls on one open file. Each step locks the affected part of the {@link FileModel}, makes
+ * the call, and then checks the result against the model or updates the model.
  */
 final class FileSteps {
     private static final Name XATTR = Name.of("user.x");
@@ -71,7 +71,10 @@ final class FileSteps {
                 : random.nextInt(1, 9_000);
     }
 
-    /** Makes a change. After an error other than EDQUOT, the model no longer knows the file. */
+    /**
+     * Makes a change. After an error other than EDQUOT, the state of the file is unknown, so the
+     * model becomes inexact.
+     */
     void change(Runnable call) {
         try {
             call.run();
@@ -106,7 +109,10 @@ final class FileSteps {
         }
     }
 
-    /** The first byte names the write in the journal. The random ones show misplaced sectors. */
+    /**
+     * Returns the data for a write. The first byte identifies the write in the journal, and the
+     * random bytes reveal misplaced sectors.
+     */
     private byte[] newBytes() {
         byte[] bytes = new byte[length()];
         Arrays.fill(bytes, (byte) random.nextInt(1, 128));

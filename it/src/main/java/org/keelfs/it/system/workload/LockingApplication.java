@@ -30,16 +30,18 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
 /**
- * An application such as git or SQLite, whose instances update one file under a lock: lock, read,
- * write, fsync, unlock. It takes no turns, so the file system's locks are its only protection.
+ * Models an application such as git or SQLite, whose instances update one file under a lock: lock,
+ * read, write, fsync, unlock. The simulator does not serialize its calls, so the file system's
+ * locks are its only protection.
  *
  * <p>The file is a set of bits, and each update sets a new one. The invariant is that of
  * docs/operations/outages.md: <b>an update that was acknowledged after fsync is never lost</b>,
  * whichever host disappears at whichever step. In particular, a host that returns must not replace
- * the file with a copy that it has read under a lock that it has lost since.
+ * the file with a copy that it read under a lock that it has since lost.
  *
- * <p>A mount stores what was written under a file lock before the lock passes to another host. So
- * an update without fsync counts as acknowledged too, once another host has got the lock in order.
+ * <p>A mount stores what was written under a file lock before the lock passes to another host. An
+ * update without fsync is therefore also treated as acknowledged once another host has acquired the
+ * lock in an orderly handover.
  */
 final class LockingApplication {
     /** How the instances exclude each other. */
@@ -105,7 +107,7 @@ final class LockingApplication {
         }
     }
 
-    /** Makes one update, unless another instance has the lock by name. */
+    /** Makes one update, unless another instance holds the lock file or lock directory. */
     void update(MountHost mount, UserProcess process) {
         boolean locked;
         try (Held _ = running.lock(false)) {
@@ -171,7 +173,10 @@ final class LockingApplication {
         return true;
     }
 
-    /** An instance that has failed leaves its lock by name. An administrator would remove it. */
+    /**
+     * Removes the lock file or lock directory that a failed instance has left, as an administrator
+     * would.
+     */
     private void removeStaleLock(UserProcess process) {
         try (Held _ = running.lock(true)) {
             NameSteps.racing(
@@ -204,7 +209,8 @@ final class LockingApplication {
         trigger.onMoment(Moment.READ, mount);
         VirtualTime.sleep(VirtualTime.between(random, 10 * US, 200 * MS));
         byte[] bytes = Arrays.copyOf(bits.toByteArray(), PAGE_BYTES);
-        // An unlock stores what was written under a file lock, but not under a lock by name.
+        // An unlock stores what was written under a file lock, but removing a lock file or lock
+        // directory does not.
         boolean syncs = locking.isByName() || random.nextInt(4) > 0;
         if (byRename) {
             Name temporary = Name.of("new" + own);

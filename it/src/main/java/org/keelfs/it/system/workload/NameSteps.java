@@ -25,7 +25,7 @@ import org.keelfs.model.Name;
 
 /** Random calls by path, which check and update the slots of the {@link VolumeModel}. */
 final class NameSteps {
-    /** The errors of a call by path that meets the change of another process. */
+    /** The errors that a call by path can get when it races with a change by another process. */
     private static final Set<Errno> OF_RACES =
             Set.of(Errno.ENOENT, Errno.EEXIST, Errno.ESTALE, Errno.ENOTEMPTY);
 
@@ -57,7 +57,10 @@ final class NameSteps {
         return new FileSteps(volume, random, process, descriptor);
     }
 
-    /** Runs calls that take no turns, and so may meet the changes of other processes. */
+    /**
+     * Runs calls that the simulator does not serialize, and ignores the errors that races with
+     * other processes can cause.
+     */
     static void racing(Runnable calls) {
         try {
             calls.run();
@@ -69,7 +72,8 @@ final class NameSteps {
     }
 
     /**
-     * Changes one or two slots. After an error other than EDQUOT, the model no longer knows them.
+     * Changes one or two slots. After an error other than EDQUOT, their state is unknown, so they
+     * become inexact.
      */
     private void change(Slot one, Slot other, Runnable calls) {
         try (Held _ = (one.index < other.index ? one : other).turn(true);
@@ -215,7 +219,10 @@ final class NameSteps {
                 });
     }
 
-    /** No other mount uses the directory, so this one decides the removal without the server. */
+    /**
+     * Writes and removes a temporary file. No other mount uses the directory, so this mount decides
+     * the removal without the server.
+     */
     void scratch(Name directoryName) {
         InodeId parent = volume.directories.getFirst();
         Name name = Name.of("tmp" + random.nextLong(Long.MAX_VALUE));
@@ -233,7 +240,10 @@ final class NameSteps {
                 });
     }
 
-    /** A listing must show a name that nobody changes meanwhile exactly once, if it exists. */
+    /**
+     * Checks that a listing shows an existing entry exactly once if nobody changes that entry
+     * during the listing.
+     */
     void list() {
         Slot slot = any(volume.slots);
         try (Held _ = slot.turn(false)) {
@@ -250,7 +260,10 @@ final class NameSteps {
         }
     }
 
-    /** The model does not know subdirectories. They are for deadlocks, leaks and fsck. */
+    /**
+     * Changes subdirectories, which the model does not track. They serve to expose deadlocks, leaks
+     * and fsck findings.
+     */
     void tree() {
         InodeId parent = any(volume.directories);
         Name name = Name.of("t" + random.nextInt(2));
@@ -274,7 +287,9 @@ final class NameSteps {
                 });
     }
 
-    /** Reads what a backup program or du(1) reads. That must cost an absent host nothing. */
+    /**
+     * Reads what a backup tool or du(1) reads. This must not cause an absent host to lose anything.
+     */
     void scan() {
         Slot slot = any(volume.slots);
         racing(

@@ -36,8 +36,8 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
 /**
- * Reads and writes a few sectors without taking turns, and checks at the end that the calls on each
- * sector are linearizable. The sectors are in a file, and in a shared block device.
+ * Reads and writes a few sectors concurrently, records the calls, and checks at the end that the
+ * history of each sector is linearizable. The sectors are in a file and in a shared block device.
  */
 final class SectorHistory {
     static final String DEVICE = "disk";

@@ -19,14 +19,21 @@ import org.keelfs.it.system.kernel.UserProcess;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
-/** The few directories and names on which all programs work, and what each must contain. */
+/**
+ * The expected state of the volume: the few directories and directory entries on which all programs
+ * work, and a {@link FileModel} for each file. The results of lookups and reads, including those in
+ * snapshots, are checked against it.
+ */
 final class VolumeModel {
     static final int CHUNK_BYTES = 1 << 20;
 
     /** Programs write only below this offset, so that a whole file can be compared. */
     static final int DATA_BYTES_MAX = 5 * CHUNK_BYTES;
 
-    /** A name that may or may not exist. It is exact in the same sense as a {@link FileModel}. */
+    /**
+     * A directory entry that may or may not exist. It is exact in the same sense as a {@link
+     * FileModel}.
+     */
     static final class Slot {
         final int index;
         final InodeId directory;
@@ -50,10 +57,10 @@ final class VolumeModel {
     }
 
     /**
-     * What a slot had at one moment.
+     * The state of a slot at one moment.
      *
      * @param known whether the slot was exact
-     * @param content null if the name did not exist
+     * @param content null if the entry did not exist
      */
     record Frozen(Slot slot, boolean known, @Nullable FileModel content) {}
 
@@ -71,7 +78,10 @@ final class VolumeModel {
     /** The number of chunks of a file in which programs write. */
     final int chunks;
 
-    /** Where mounts may lose unsynced changes, a change enters the model only with its fsync. */
+    /**
+     * Whether each change is followed by an fsync. Where mounts may lose unsynced changes, a change
+     * enters the model only with its fsync.
+     */
     final boolean syncsEachChange;
 
     private final Journal journal;
@@ -117,14 +127,14 @@ final class VolumeModel {
         return files.computeIfAbsent(inode, _ -> new FileModel(exactFiles, uid));
     }
 
-    /** Ends the run if a result that the model knows is wrong. */
+    /** Fails the run if a result is wrong, provided that the model knows the correct one. */
     void check(boolean known, boolean right, String what, Supplier<String> detail) {
         if (known) {
             journal.check(right, "wrong " + what, detail);
         }
     }
 
-    /** Looks up a slot whose turn the caller has, and checks the result. */
+    /** Looks up a slot, and checks the result. The caller must hold the slot's lock (its turn). */
     @Nullable InodeId lookup(UserProcess process, Slot slot) {
         InodeId found = process.lookup(slot.directory, slot.name);
         check(
