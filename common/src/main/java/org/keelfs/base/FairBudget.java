@@ -30,11 +30,11 @@ public final class FairBudget {
 
     /** Adds an amount for a peer. Returns false when the peer may not have it. */
     public synchronized boolean take(Object peer, long amount) {
-        boolean headroom = hasCapacity(peer, amount);
-        if (headroom) {
+        boolean fits = hasCapacity(peer, amount);
+        if (fits) {
             takeAnyway(peer, amount);
         }
-        return headroom;
+        return fits;
     }
 
     /**

@@ -14,7 +14,7 @@ public enum Metric {
     RPC_CALLS("keelfs_rpc_calls", "Calls sent", "method"),
     RPC_REQUESTS("keelfs_rpc_requests", "Requests received"),
     RPC_REFUSED("keelfs_rpc_refused", "Requests refused because of the role of their sender"),
-    RPC_BUSY("keelfs_rpc_busy", "Calls and requests that ended BUSY, because there was no space"),
+    RPC_BUSY("keelfs_rpc_busy", "Calls and requests that failed with BUSY for lack of capacity"),
     RPC_BYTES("keelfs_rpc_bytes", "Bytes of frames", "kind"),
     BUFFER_USED("keelfs_buffer_used_bytes", "Blocks of a buffer pool in use", "pool"),
     BUFFER_BUDGET("keelfs_buffer_budget_bytes", "Limit of a buffer pool", "pool"),
@@ -39,10 +39,11 @@ public enum Metric {
     METADATA_SESSIONS("keelfs_metadata_sessions", "Mounts that have a session"),
     METADATA_LEASES("keelfs_metadata_leases", "Leases that mounts hold"),
     METADATA_RECALLS("keelfs_metadata_recalls", "Leases that the server recalled"),
-    METADATA_LEADER("keelfs_metadata_leader", "1: this metadata server leads; 0: it does not"),
+    METADATA_LEADER(
+            "keelfs_metadata_leader", "1 if this metadata server is the leader, otherwise 0"),
     MEMBER_UP(
             "keelfs_metadata_member_up",
-            "1: the metadata server leads, or responds to the leader",
+            "1 if the metadata server is the leader or responds to the leader",
             "server"),
     MEMBER_LAG(
             "keelfs_metadata_member_lag_entries",
@@ -55,16 +56,17 @@ public enum Metric {
             "left"),
     CLUSTER_PACKS(
             "keelfs_cluster_packs",
-            "Packs: all, degraded (miss fragments), unreadable, crowded (on one host)",
+            "Erasure-coded chunks (packs): all, degraded (missing fragments), unreadable,"
+                    + " crowded (on one host)",
             "kind"),
     CLUSTER_PACKED(
             "keelfs_cluster_packed_bytes",
-            "Space of packs: data, stored in fragments, and saved against replicas",
+            "Space of packs: data, stored in fragments, and saved compared with replication",
             "kind"),
     CLUSTER_SNAPSHOTS("keelfs_cluster_snapshots", "Snapshots of all volumes"),
     CLUSTER_FAILING_SCHEDULES(
             "keelfs_cluster_failing_schedules", "Snapshot schedules whose last attempt has failed"),
-    CLUSTER_PROBLEMS("keelfs_cluster_problems", "Problems that keelfs status names; 0: healthy"),
+    CLUSTER_PROBLEMS("keelfs_cluster_problems", "Problems reported by keelfs status; 0: healthy"),
     CLUSTER_HEALING(
             "keelfs_cluster_healing_chunks", "Chunks that are being copied to another node"),
     CLUSTER_SPACE(
@@ -103,7 +105,7 @@ public enum Metric {
             "kind"),
     CLIENT_THROUGHPUT(
             "keelfs_client_throughput_bytes_per_second",
-            "Read and write throughput of the programs on a mount",
+            "Read and write throughput of the applications on a mount",
             "mount",
             "kind"),
     CLIENT_P99(

@@ -18,7 +18,8 @@ public record MetadataConfig(
         @Setting(doc = "Also listen by UDP, for clients that use QUIC", value = "true")
                 boolean quic,
         @Setting(
-                        doc = "Port for the other metadata servers; 0: this one cannot have any",
+                        doc =
+                                "Port for the other metadata servers; 0: this server cannot have peers",
                         value = "0",
                         max = 65_535)
                 int raftPort,
@@ -50,16 +51,18 @@ public record MetadataConfig(
                 int joinPort,
         @Setting(
                         doc =
-                                "Directory of the cluster's authority, which join-port needs; empty:"
-                                        + " certificates are issued by hand",
+                                "Directory of the cluster's CA, which join-port needs;"
+                                        + " empty: certificates are issued by hand",
                         value = "")
                 Path authority,
         @Setting(doc = "Directory of the store; created if it is not there") Path dataDir,
-        @Setting(doc = "Certificate of the cluster's authority (PEM)") Path ca,
+        @Setting(doc = "Certificate of the cluster's CA (PEM)") Path ca,
         @Setting(doc = "Certificate of this server (PEM)") Path cert,
         @Setting(doc = "Private key of this server (PEM)") Path key,
         @Setting(
-                        doc = "Term of leases after a renewal; an open session keeps its term",
+                        doc =
+                                "How long leases stay valid after a renewal; existing sessions"
+                                        + " keep their current term",
                         value = "10s",
                         min = 1,
                         max = 86_400_000)
@@ -90,14 +93,17 @@ public record MetadataConfig(
                         max = 86_400_000)
                 int abandonMs,
         @Setting(
-                        doc = "Leases of one mount; beyond it the oldest are recalled",
+                        doc =
+                                "Maximum number of leases per mount; above this limit the"
+                                        + " oldest are recalled",
                         value = "100000",
                         min = 100,
                         max = 100_000_000)
                 int leasesPerSession,
         @Setting(
                         doc =
-                                "Sessions of all mounts, up to 30 kB of heap each; one certificate gets half",
+                                "Maximum number of mount sessions, each using up to 30 kB"
+                                        + " of heap; one certificate may use at most half of them",
                         value = "2048",
                         min = 2,
                         max = 1_000_000)
@@ -110,7 +116,8 @@ public record MetadataConfig(
                 int heartbeatMs,
         @Setting(
                         doc =
-                                "Time after which an unreachable storage node counts as lost, and healing begins",
+                                "Time after which an unreachable storage node is considered"
+                                        + " lost, and healing begins",
                         value = "5m",
                         min = 1,
                         max = 24 * 86_400_000)
@@ -124,20 +131,23 @@ public record MetadataConfig(
                 int healRateMibPerSecond,
         @Setting(
                         doc =
-                                "Number of the newest backups that hold their chunks, and so restore exactly; 0: none",
+                                "Number of the newest backups whose chunks are retained so"
+                                        + " that they restore exactly; 0: none",
                         value = "2",
                         min = 0,
                         max = 14)
                 int backupHolds,
         @Setting(
                         doc =
-                                "Age of the last backup at which an alert comes, once a timer has made one; 0s: never",
+                                "Age of the last backup that raises an alert, once a timer"
+                                        + " has made a backup; 0s: never",
                         value = "30h",
                         min = 0,
                         max = 24 * 86_400_000)
                 int backupAlertAfterMs,
         @Setting(
-                        doc = "How long space must be short before backups release their chunks",
+                        doc =
+                                "How long free space must stay low before backups release their chunks",
                         value = "5m",
                         min = 0,
                         max = 86_400_000)
@@ -164,14 +174,15 @@ public record MetadataConfig(
                         max = 65_536)
                 int storeMemtableMib,
         @Setting(
-                        doc = "Log kept before rows are written to sorted files",
+                        doc =
+                                "Amount of log that accumulates before rows are written to"
+                                        + " sorted files",
                         value = "128M",
                         min = 4,
                         max = 65_536)
                 int storeLogMib,
         @Setting(
-                        doc =
-                                "Space on the disk of the store that is reserved: new metadata cannot use it",
+                        doc = "Reserved space on the store's disk, which new metadata cannot use",
                         value = "256M",
                         max = 1 << 30)
                 int storeReserveMib,

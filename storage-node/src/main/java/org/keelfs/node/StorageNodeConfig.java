@@ -18,25 +18,28 @@ public record StorageNodeConfig(
         @Setting(doc = "Directory of the store; created if it is not there") Path dataDir,
         @Setting(
                         doc =
-                                "Number of the store that this node had: an empty directory begins another"
-                                        + " one beside it. Counts only for the newest store of this node",
+                                "Number of this node's previous store, which allows an"
+                                        + " empty directory to start a new store alongside it."
+                                        + " Applies only if it is the node's newest store",
                         value = "0")
                 int newStore,
         @Setting(doc = "Address to listen on", value = "127.0.0.1") String host,
         @Setting(doc = "Port to listen on; 0 for a free one", value = "0", max = 65_535) int port,
-        @Setting(doc = "Address that clients are told; empty: the one listened on", value = "")
+        @Setting(doc = "Address advertised to clients; empty: the listen address", value = "")
                 String advertisedHost,
         @Setting(doc = "Also listen by UDP, for clients that use QUIC", value = "true")
                 boolean quic,
         @Setting(
-                        doc = "Replicas of a chunk go to different racks where there are any",
+                        doc =
+                                "Rack of this node; replicas of a chunk are placed in different"
+                                        + " racks where possible",
                         value = "rack1")
                 String rack,
         @Setting(
                         doc =
                                 "Host of this node, which is its failure domain; two"
                                         + " replicas of a chunk go to one host only if there are too"
-                                        + " few. Empty: the name of this host",
+                                        + " few hosts. Empty: the name of this host",
                         value = "")
                 String hostname,
         @Setting(doc = "Host of the metadata server", value = "127.0.0.1") String metadataHost,
@@ -68,7 +71,7 @@ public record StorageNodeConfig(
                         min = 96,
                         max = HeapLimit.MIB_MAX)
                 int heapMib,
-        @Setting(doc = "Memory for replies with sectors", value = "64M", min = 4, max = 65_536)
+        @Setting(doc = "Memory for the data of read replies", value = "64M", min = 4, max = 65_536)
                 int readBufferMib,
         @Setting(
                         doc = "Heap for the index; auto: a third of the heap",
@@ -78,17 +81,23 @@ public record StorageNodeConfig(
                 int indexMemoryMib,
         @Setting(doc = "Block cache of the index on disk", value = "8M", min = 1, max = 65_536)
                 int indexCacheMib,
-        @Setting(doc = "Sectors received and not durable yet", value = "64M", min = 2, max = 65_536)
+        @Setting(
+                        doc = "Limit on data that has been received but is not yet durable",
+                        value = "64M",
+                        min = 2,
+                        max = 65_536)
                 int inFlightMib,
         @Setting(doc = "Size of one file of the log", value = "64M", min = 16, max = 1_024)
                 int segmentMib,
         @Setting(
-                        doc = "Free disk space that is never given to sectors",
+                        doc = "Free disk space that is never used for file data",
                         value = "256M",
                         max = 16_777_216)
                 int reserveMib,
         @Setting(
-                        doc = "Log written since the last checkpoint that makes the next one due",
+                        doc =
+                                "Amount of log written since the last checkpoint that triggers"
+                                        + " the next one",
                         value = "256M",
                         min = 1,
                         max = 1_048_576)

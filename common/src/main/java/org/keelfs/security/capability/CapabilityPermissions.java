@@ -11,14 +11,14 @@ public final class CapabilityPermissions {
     public static final int WRITE = 2;
 
     /**
-     * Allows PROMISE, STAMPS, FETCH, STAGE, INSTALL and repairs. A sealer decides the contents of
-     * the chunk.
+     * Allows PROMISE, STAMPS, FETCH, STAGE, INSTALL and repairs. Its holder chooses the final
+     * contents of the chunk.
      */
     public static final int SEAL = 4;
 
     /**
-     * Permission to heal. A storage node gets it only for epoch 0, in which it changes nothing. It
-     * is the only permission that allows epoch 0, which no later epoch supersedes.
+     * Permission to heal. A storage node gets it only for epoch 0, a pseudo-epoch that is read-only
+     * and never becomes stale. No other permission is valid in that epoch.
      */
     public static final int HEAL = 8;
 
@@ -29,7 +29,7 @@ public final class CapabilityPermissions {
     public static final int FILL = 16;
 
     /**
-     * The permissions that a storage node gets at its peers in a real epoch. They exclude SEAL,
+     * The permissions that a storage node has on other nodes in any epoch but 0. They exclude SEAL,
      * because the node and one such peer would form a majority.
      */
     public static final int OF_PEER = READ;

@@ -42,7 +42,7 @@ public final class AuditLogCommand {
             name = "show",
             description = {
                 "Prints entries of the audit log, the oldest first.",
-                "Entries with the source `mount` are the word of a mount."
+                "Entries with the source `mount` are self-reported by a mount."
             })
     static final class Show implements Callable<Integer> {
         private static final String COLUMNS = "%-20s  %-16s  %-6s  %-6s  %-14s  %-7s  %s";
@@ -72,7 +72,7 @@ public final class AuditLogCommand {
                 description = "Only entries of this last time, as 30m, 2h or 7d.")
         @Nullable Duration since;
 
-        @Option(names = "--follow", description = "Go on with new entries until interrupted.")
+        @Option(names = "--follow", description = "Keep printing new entries until interrupted.")
         boolean follow;
 
         @Mixin final JsonOption.Lines json = new JsonOption.Lines();
@@ -142,8 +142,8 @@ public final class AuditLogCommand {
     @Command(
             name = "verify",
             description = {
-                "Finds entries that were changed, removed or cut off, and restores of the metadata.",
-                "Ends with exit code 8 if there is a finding."
+                "Detects modified, removed or truncated entries, and metadata restores.",
+                "Exits with code 8 if there is a finding."
             })
     static final class Verify implements Callable<Integer> {
         @Mixin AdminOptions admin = new AdminOptions();
@@ -162,7 +162,7 @@ public final class AuditLogCommand {
                 names = "--since",
                 paramLabel = "TIME",
                 converter = UnitOptions.Time.class,
-                description = "Leave out findings in records that are older, as 2h or 7d.")
+                description = "Ignore findings in records older than this age, such as 2h or 7d.")
         @Nullable Duration since;
 
         @Override

@@ -23,7 +23,7 @@ public final class BackupKeyOption {
     @Option(
             names = "--key-file",
             paramLabel = "FILE",
-            description = "Has the backup key; default: secret/backup.key in DIR.")
+            description = "File containing the backup key; default: secret/backup.key in DIR.")
     @Nullable Path given;
 
     /** The description of the option --unencrypted. */

@@ -21,8 +21,9 @@ import picocli.CommandLine.Option;
         footer = "%nExample: keelfs dashboard",
         description = {
             "Prints a link to the dashboard of the cluster.",
-            "The link works once, within ten minutes. The login ends after 12 hours.",
-            "The browser does not know the cluster's authority: accept the certificate, or set dashboard-cert on the server."
+            "The link works once, within ten minutes. The login expires after 12 hours.",
+            "Browsers do not trust the cluster's CA: accept the certificate, or set"
+                    + " dashboard-cert on the server."
         })
 public final class DashboardCommand implements Callable<Integer> {
     @Mixin AdminOptions admin = new AdminOptions();

@@ -46,7 +46,8 @@ public final class DebugCommand {
             description = {
                 "Packs logs, settings, metrics, threads and the state of the cluster into one file.",
                 "It asks the metadata server, all storage nodes and all mounts.",
-                "The file has names of files and hosts, but no contents, passwords or keys."
+                "The archive contains file names and host names, but no file contents,"
+                        + " passwords or keys."
             })
     static final class Collect implements Callable<Integer> {
         private static final DateTimeFormatter TIME =

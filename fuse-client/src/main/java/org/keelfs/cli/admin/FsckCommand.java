@@ -31,7 +31,7 @@ import picocli.CommandLine.Spec;
         description = {
             "Checks metadata, replicas and fragments against each other, while the cluster is in use.",
             "Changes nothing without --repair.",
-            "Ends with exit code 8 when a problem is left.",
+            "Exits with code 8 if a problem remains.",
             "It may be interrupted and run again."
         })
 public final class FsckCommand implements Callable<Integer> {
@@ -42,16 +42,17 @@ public final class FsckCommand implements Callable<Integer> {
     @Option(
             names = "--repair",
             description = {
-                "Repair what can be repaired without a loss.",
-                "Files without a name get one in lost+found."
+                "Repair what can be repaired without data loss.",
+                "Orphaned files are linked into lost+found."
             })
     boolean repair;
 
     @Option(
             names = "--from-one-replica",
             description = {
-                "Also open chunks that have lost most of their replicas permanently, from what is left.",
-                "That includes stores that are older copies.",
+                "Also recover chunks that have permanently lost a majority of their"
+                        + " replicas, using the remaining ones.",
+                "This includes replicas in stores that are outdated copies.",
                 "With --deep: where the bytes of all replicas differ, take those of one.",
                 "The last writes to these files may be lost. Only with --repair."
             })
@@ -60,7 +61,8 @@ public final class FsckCommand implements Callable<Integer> {
     @Option(
             names = "--punch-holes",
             description = {
-                "Give up the ranges that no replica can read. They read as zeros from then on, also in snapshots.",
+                "Discard the ranges that no replica can read. They read as zeros from then"
+                        + " on, also in snapshots.",
                 "Only with --repair."
             })
     boolean punchHoles;

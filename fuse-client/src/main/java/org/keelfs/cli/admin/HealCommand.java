@@ -58,7 +58,7 @@ public final class HealCommand implements Callable<Integer> {
     @Command(
             name = "status",
             description = {
-                "Shows the progress of healing. Ends with exit code 8 when chunks are under-replicated."
+                "Shows the progress of healing. Exits with code 8 when chunks are under-replicated."
             })
     static final class Status implements Callable<Integer> {
         @Mixin AdminOptions admin = new AdminOptions();

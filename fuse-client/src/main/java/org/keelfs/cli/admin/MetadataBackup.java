@@ -47,9 +47,9 @@ import picocli.CommandLine.Parameters;
         name = "backup",
         description = {
             "Writes a consistent, compressed copy of all metadata, while the cluster runs.",
-            "The file is encrypted under the backup key: it has the key of the cluster's authority.",
-            "It has neither the content of files nor the passwords of volumes.",
-            "The cluster holds the chunks of the newest backups, so these restore exactly."
+            "The file is encrypted with the backup key, because it contains the cluster's CA key.",
+            "It contains neither file contents nor volume passwords.",
+            "The cluster retains the chunks of the newest backups, so these restore exactly."
         })
 final class MetadataBackup implements Callable<Integer> {
     /** A failover aborts a backup, which then starts over on the next leader. */
@@ -66,7 +66,8 @@ final class MetadataBackup implements Callable<Integer> {
     @Option(
             names = "--verify",
             description =
-                    "Writes nothing: checks that FILE is whole, and that the backup key opens it. Needs no cluster.")
+                    "Writes nothing: checks that FILE is intact and that the backup key"
+                            + " decrypts it. Needs no cluster.")
     boolean verifies;
 
     @Option(names = "--unencrypted", description = "With --verify: " + BackupKeyOption.UNENCRYPTED)
@@ -75,7 +76,7 @@ final class MetadataBackup implements Callable<Integer> {
     @Parameters(
             arity = "0..1",
             paramLabel = "FILE|DIRECTORY",
-            description = "A new file. In a directory, the file gets a name with the time.")
+            description = "A new file. In a directory, the file gets a timestamped name.")
     Path target = Path.of("");
 
     @Option(
@@ -87,7 +88,8 @@ final class MetadataBackup implements Callable<Integer> {
     @Option(
             names = "--nightly",
             description =
-                    "For timers: the backups of all hosts within two hours have one state, and a failed or missing one gives an alert.")
+                    "For timers: backups made by all hosts within two hours capture the"
+                            + " same state, and a failed or missing backup raises an alert.")
     boolean nightly;
 
     @Option(

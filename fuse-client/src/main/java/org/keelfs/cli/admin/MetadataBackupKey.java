@@ -37,7 +37,7 @@ public final class MetadataBackupKey implements Callable<Integer> {
             names = "--dir",
             paramLabel = "DIR",
             description = {
-                "A directory that scripts/up or `keelfs cluster` made;",
+                "Directory created by scripts/up or `keelfs cluster`;",
                 "default: /etc/keelfs, or ./run in a checkout."
             })
     @Nullable Path dir;

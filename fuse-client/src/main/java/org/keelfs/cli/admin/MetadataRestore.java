@@ -60,7 +60,7 @@ final class MetadataRestore implements Callable<Integer> {
             names = "--dir",
             paramLabel = "DIR",
             description = {
-                "A directory that scripts/up or `keelfs cluster` made, or a new one;",
+                "Directory created by scripts/up or `keelfs cluster`, or a new one;",
                 "default: /etc/keelfs, or ./run in a checkout."
             })
     @Nullable Path dir;

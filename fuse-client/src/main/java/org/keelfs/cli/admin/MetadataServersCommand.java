@@ -53,8 +53,8 @@ public final class MetadataServersCommand {
     @Command(
             name = "remove",
             description = {
-                "Removes a metadata server from the group. Its process ends, if it runs.",
-                "Refused if no majority of the other servers responds.",
+                "Removes a metadata server from the group. Its process exits if it is running.",
+                "Fails unless a majority of the other servers responds.",
                 "It may be interrupted and run again."
             })
     static final class RemoveMember implements Callable<Integer> {

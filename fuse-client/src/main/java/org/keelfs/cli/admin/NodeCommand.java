@@ -147,14 +147,18 @@ public class NodeCommand {
     @Command(
             name = "drain",
             description = {
-                "Moves all chunks of a storage node to other nodes, and waits for that.",
-                "The node serves meanwhile. It may be interrupted and run again.",
+                "Moves all chunks of a storage node to other nodes, and waits for completion.",
+                "The node keeps serving requests while it drains. The command may be"
+                        + " interrupted and run again.",
                 "Refused if no other node can take the chunks."
             })
     static final class Drain implements Callable<Integer> {
         @Mixin Target target = new Target();
 
-        @Option(names = "--stop", description = "The node keeps what it has, and gets new chunks.")
+        @Option(
+                names = "--stop",
+                description =
+                        "Cancel the drain. The node keeps its remaining chunks and receives new ones again.")
         boolean stop;
 
         @Override
@@ -170,8 +174,9 @@ public class NodeCommand {
     @Command(
             name = "replace",
             description = {
-                "Moves all chunks of a storage node to another one, and waits for that.",
-                "The old node may be dead. A chunk that the new one has already goes elsewhere."
+                "Moves all chunks of a storage node to another one, and waits for completion.",
+                "The old node may be dead. Chunks that the new node already holds move to"
+                        + " other nodes."
             })
     static final class Replace implements Callable<Integer> {
         @Mixin Target target = new Target();
@@ -245,9 +250,9 @@ public class NodeCommand {
     @Command(
             name = "maintenance",
             description = {
-                "Announces that a storage node is switched off for a while.",
-                "Its chunks stay there, and no other node gets them before that time is over.",
-                "Refused while some would lose their majority.",
+                "Announces that a storage node will be temporarily offline.",
+                "Its chunks are not copied to other nodes until that time has passed.",
+                "Refused if any chunk would lose its quorum.",
                 "Waits while the remaining nodes catch up on missed writes."
             })
     static final class Maintenance implements Callable<Integer> {
@@ -261,13 +266,14 @@ public class NodeCommand {
                 description = "For how long, as 90s, 30m, 2h or 1d; default: ${DEFAULT-VALUE}.")
         Duration time = Duration.ofHours(1);
 
-        @Option(names = "--stop", description = "The maintenance is over.")
+        @Option(names = "--stop", description = "End the maintenance.")
         boolean stop;
 
         @Option(
                 names = "--force",
                 description =
-                        "Do not wait. Also if chunks cannot be used meanwhile, or a drain ends.")
+                        "Do not wait. Proceed even if chunks become unavailable or a drain"
+                                + " is cancelled.")
         boolean force;
 
         @Override
@@ -295,7 +301,8 @@ public class NodeCommand {
             footer = "%nExample: keelfs node accept node3",
             description = {
                 "Accepts the rack and host name in the configuration of a storage node that has moved.",
-                "Until then, the node keeps those with which it joined. Replicas may move afterwards."
+                "Until then, the node keeps the rack and host name that it joined with."
+                        + " Replicas may move afterwards."
             })
     static final class Accept implements Callable<Integer> {
         @Mixin Target target = new Target();
@@ -315,7 +322,8 @@ public class NodeCommand {
             name = "remove",
             description = {
                 "Removes a storage node whose store will never come back.",
-                "Its chunks get other nodes. Refused while some would lose their majority,",
+                "Its chunks are assigned to other nodes. Refused if any chunk would lose"
+                        + " its quorum,",
                 "or if too few nodes would be left for new files.",
                 "Waits while the remaining nodes catch up on missed writes."
             })
@@ -324,7 +332,7 @@ public class NodeCommand {
 
         @Option(
                 names = "--force",
-                description = "Do not wait. Remove it even if chunks are lost by it.")
+                description = "Do not wait. Remove it even if this loses chunks.")
         boolean force;
 
         @Override

@@ -33,7 +33,7 @@ public final class PkiCommand {
                 names = "--pki",
                 paramLabel = "DIR",
                 description =
-                        "Where the authority is kept; default: /var/lib/keelfs/pki, or ./run/pki in"
+                        "Directory of the CA; default: /var/lib/keelfs/pki, or ./run/pki in"
                                 + " a checkout.")
         @Nullable Path given;
 
@@ -42,11 +42,13 @@ public final class PkiCommand {
         }
     }
 
-    @Command(name = "init", description = "Makes a certificate authority. One is never replaced.")
+    @Command(
+            name = "init",
+            description = "Creates a certificate authority (CA). Never replaces an existing one.")
     static final class Init implements Callable<Integer> {
         @picocli.CommandLine.Mixin Directory directory = new Directory();
 
-        @Option(names = "--if-absent", description = "Be content when there is one.")
+        @Option(names = "--if-absent", description = "Succeed if a CA already exists.")
         boolean ifAbsent;
 
         @Override
@@ -60,7 +62,7 @@ public final class PkiCommand {
 
     @Command(
             name = "issue",
-            description = "Issues certificates: NAME.crt and NAME.key beside the authority.")
+            description = "Issues certificates: NAME.crt and NAME.key in the CA's directory.")
     static final class Issue implements Callable<Integer> {
         @Spec @Nullable CommandSpec spec;
 
@@ -84,7 +86,7 @@ public final class PkiCommand {
                 description = "A client may use this volume only; may be repeated.")
         List<String> volumes = new ArrayList<>();
 
-        @Option(names = "--if-absent", description = "Leave certificates that exist alone.")
+        @Option(names = "--if-absent", description = "Skip certificates that already exist.")
         boolean ifAbsent;
 
         @Override

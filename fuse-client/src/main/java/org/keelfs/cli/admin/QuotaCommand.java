@@ -127,8 +127,8 @@ public final class QuotaCommand {
             name = "set",
             footer = "%nExample: keelfs quota set /mnt/keelfs/projects --size 1.5T",
             description = {
-                "Sets a quota. A limit that is not named stays. Mounts obey it at once.",
-                "A limit may be below what is used already."
+                "Sets a quota. Omitted limits are unchanged. Mounts enforce it immediately.",
+                "A limit may be below the current usage."
             })
     static final class SetOne implements Callable<Integer> {
         @Mixin AdminOptions admin = new AdminOptions();

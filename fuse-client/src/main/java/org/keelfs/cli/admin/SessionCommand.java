@@ -21,8 +21,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "session",
         footer = "%nExample: keelfs session evict 7",
-        description =
-                "Lists the sessions of mounts, and evicts that of a host which will not return.",
+        description = "Lists mount sessions, and evicts those of hosts that will not return.",
         subcommands = {SessionCommand.ListSessions.class, SessionCommand.EvictSession.class})
 public final class SessionCommand {
     @Command(name = "list", description = "Lists up to 256 sessions, the suspended ones first.")
@@ -61,8 +60,8 @@ public final class SessionCommand {
     @Command(
             name = "evict",
             description = {
-                "Ends the session of an unreachable host, and frees its locks and its removed files.",
-                "If the host returns after all, its unsaved bytes go to lost+found."
+                "Ends the session of an unreachable host, releasing its locks and unlinked files.",
+                "If the host does return, its dirty data is saved in lost+found."
             })
     static final class EvictSession implements Callable<Integer> {
         /** Together the attempts last longer than the default lease term plus its margin. */

@@ -39,7 +39,7 @@ import picocli.CommandLine.Option;
         description = {
             "Says whether the cluster is healthy, and shows its servers and all problems.",
             "Healthy: data is safe, new data can be written, and nothing needs an administrator.",
-            "Ends with exit code 8 otherwise."
+            "Exits with code 8 otherwise."
         })
 public final class StatusCommand implements Callable<Integer> {
     /** A cluster with more nodes than this is shown as a summary. */
@@ -63,7 +63,7 @@ public final class StatusCommand implements Callable<Integer> {
             names = "--timeout",
             paramLabel = "SECONDS",
             defaultValue = "0",
-            description = "How long to wait for the servers; default: not at all.")
+            description = "How long to wait for the servers; default: do not wait.")
     int timeoutSeconds;
 
     @Mixin final JsonOption json = new JsonOption();

@@ -14,7 +14,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "attach",
         description = {
-            "Makes a device a disk of this host, and prints its name, such as /dev/nbd0.",
+            "Attaches a device as a local disk and prints its name, such as /dev/nbd0.",
             "Needs root, nbd-client, and a kernel with the module nbd."
         })
 final class BlockAttach implements Callable<Integer> {

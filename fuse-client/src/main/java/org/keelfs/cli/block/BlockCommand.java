@@ -72,7 +72,7 @@ public final class BlockCommand {
 
     @Command(
             name = "create",
-            description = "Makes a device of zeros. Only written sectors take space.")
+            description = "Creates a zero-filled device. Only written sectors take space.")
     static final class CreateDevice extends OnDevice {
         @Option(
                 names = "--size",
@@ -118,7 +118,7 @@ public final class BlockCommand {
 
     @Command(
             name = "snapshot",
-            description = "Makes a point-in-time clone, as a new single device.")
+            description = "Makes a point-in-time clone, as a new device in single-host mode.")
     static final class SnapshotDevice extends OnDevice {
         @Parameters(index = "1", paramLabel = "NEW", description = "Name of the new device.")
         String newName = "";
@@ -199,7 +199,8 @@ public final class BlockCommand {
     @Command(
             name = "write",
             description =
-                    "Writes one sector from standard input, durably. Zeros fill up a shorter input.")
+                    "Writes one sector from standard input, durably. Shorter input is"
+                            + " padded with zeros.")
     static final class WriteSector extends OnSector {
         private byte[] input = {};
 

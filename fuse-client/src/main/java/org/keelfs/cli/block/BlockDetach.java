@@ -10,7 +10,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "detach",
         description =
-                "Saves an attached device and removes its disk from this host. Refuses a mounted disk.")
+                "Flushes a device and detaches it from this host. Fails if the disk is mounted.")
 final class BlockDetach implements Callable<Integer> {
     @Parameters(paramLabel = "NAME", description = "Name of the device.")
     String name = "";

@@ -28,7 +28,7 @@ import picocli.CommandLine.Parameters;
         name = "serve",
         description = {
             "Serves a device by NBD on a Unix socket, and prints its URI when it is ready.",
-            "SIGTERM and SIGINT save everything and remove the socket."
+            "SIGTERM and SIGINT flush all changes and remove the socket."
         })
 final class BlockServe implements Callable<Integer> {
     /** Prefix of the output line that signals readiness. */

@@ -15,7 +15,7 @@ import picocli.CommandLine.Mixin;
 @Command(
         name = "certificates",
         description = {
-            "Lists the last certificate of each name: valid, expired or revoked.",
+            "Lists the latest certificate for each name: valid, expired or revoked.",
             "Some fields are unknown for a certificate that was issued on another host."
         })
 final class ClusterCertificates implements Callable<Integer> {

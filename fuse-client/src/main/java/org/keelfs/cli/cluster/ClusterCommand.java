@@ -24,7 +24,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "cluster",
         footer = "%nExample: keelfs cluster invite --client --valid-for 1h",
-        description = "Makes a cluster of hosts: one command on each of them.",
+        description = "Sets up and manages a cluster, with one command per host.",
         subcommands = {
             ClusterCreate.class,
             ClusterInvite.class,
@@ -60,7 +60,8 @@ public final class ClusterCommand {
                 paramLabel = "RACK",
                 defaultValue = "",
                 description =
-                        "Rack of this host: the failure domain of its nodes, and where its mounts read first.")
+                        "Rack of this host: the failure domain of its nodes, and the rack"
+                                + " that its mounts prefer to read from.")
         String rack = "";
 
         /** A node with a longer name could not register (metadata.proto). */
@@ -116,8 +117,9 @@ public final class ClusterCommand {
     @Command(
             name = "revoke",
             description = {
-                "Refuses the certificates of this name, everywhere within 10 s, and ends their connections.",
-                "Certificates that are issued for the name from now on are good."
+                "Revokes a name's certificates and closes their connections, cluster-wide"
+                        + " within 10 s.",
+                "Certificates issued for the name later are valid."
             })
     static final class Revoke implements Callable<Integer> {
         @Mixin AdminOptions admin = new AdminOptions();
@@ -130,8 +132,8 @@ public final class ClusterCommand {
         @Option(
                 names = "--force",
                 description =
-                        "Also takes a name that the server does not know, or that of the metadata"
-                                + " server.")
+                        "Also accept a name that the server does not know, or that of the"
+                                + " metadata server.")
         boolean force;
 
         @Override
@@ -153,7 +155,7 @@ public final class ClusterCommand {
         @Option(
                 names = "--dir",
                 paramLabel = "DIR",
-                description = "The directory that `cluster create` or `join` got.")
+                description = "The directory that was passed to `cluster create` or `join`.")
         @Nullable Path dir;
 
         @Override

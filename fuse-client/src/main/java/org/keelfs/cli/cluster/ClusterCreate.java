@@ -36,7 +36,8 @@ import picocli.CommandLine.Option;
         footer = "%nExample: keelfs cluster create --name prod --node /disk1 --invite 2",
         description = {
             "Makes a cluster, with its metadata server and the volume \"main\" on this host.",
-            "Prints the commands with which other hosts join. What exists already stays as it is."
+            "Prints the join commands for other hosts. Anything that already exists is left"
+                    + " unchanged."
         })
 final class ClusterCreate implements Callable<Integer> {
     /** Time for a metadata server to start, which includes recovery. */
@@ -55,7 +56,8 @@ final class ClusterCreate implements Callable<Integer> {
             names = "--host",
             paramLabel = "ADDRESS",
             description =
-                    "Address of this host for others, IPv4 or IPv6; default: that of the default route.")
+                    "Address at which other hosts reach this one, IPv4 or IPv6; default:"
+                            + " that of the default route.")
     @Nullable String host;
 
     @Option(
@@ -63,8 +65,8 @@ final class ClusterCreate implements Callable<Integer> {
             paramLabel = "PORT",
             defaultValue = "" + ConfigFiles.METADATA_PORT,
             description =
-                    "Port of the metadata server; it also takes the next three; default:"
-                            + " ${DEFAULT-VALUE}.")
+                    "Port of the metadata server; it also uses the next three ports;"
+                            + " default: ${DEFAULT-VALUE}.")
     int port;
 
     @Option(

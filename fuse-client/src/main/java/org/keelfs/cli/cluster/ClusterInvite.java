@@ -43,7 +43,7 @@ import picocli.CommandLine.Option;
         name = "invite",
         footer = "%nExample: keelfs cluster invite --client --valid-for 1h",
         description = {
-            "Prints the command with which another host joins. Its token works once.",
+            "Prints a join command for another host, with a single-use token.",
             "Only a token for a client or a metadata server carries the password of the volume. The servers cannot read it."
         })
 final class ClusterInvite implements Callable<Integer> {
@@ -52,7 +52,7 @@ final class ClusterInvite implements Callable<Integer> {
     @Option(
             names = "--dir",
             paramLabel = "DIR",
-            description = "The directory that `cluster create` or `join` got.")
+            description = "The directory that was passed to `cluster create` or `join`.")
     @Nullable Path dir;
 
     @Option(
@@ -67,16 +67,18 @@ final class ClusterInvite implements Callable<Integer> {
     @Option(
             names = "--metadata",
             description =
-                    "The host may run a metadata server. It gets the key of the authority, an administrator's certificate and the password.")
+                    "The host may run a metadata server. It gets the CA key, an"
+                            + " administrator's certificate and the password.")
     boolean metadata;
 
     @Option(
             names = "--volume",
             paramLabel = "VOLUME",
             description =
-                    "The client may also use this volume; may be repeated. The token carries only the"
-                            + " password of the volume in this host's client.yaml. Without that"
-                            + " file it is main, or the first --volume if main does not exist.")
+                    "The client may also use this volume; may be repeated. The token"
+                            + " carries only the password of the volume in this host's client.yaml."
+                            + " Without that file, the volume is main, or the first --volume if main"
+                            + " does not exist.")
     List<String> volumes = new ArrayList<>();
 
     @Option(

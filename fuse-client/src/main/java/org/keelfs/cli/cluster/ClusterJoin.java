@@ -41,7 +41,8 @@ import picocli.CommandLine.Parameters;
         name = "join",
         footer = "%nExample: keelfs cluster join TOKEN --node /disk1 --client",
         description = {
-            "Makes this host a part of a cluster: with storage nodes, as a client, with a metadata server, or several of these.",
+            "Joins this host to a cluster as a storage host, client, metadata server, or"
+                    + " any combination.",
             "On a host that has joined before, adds the new disks, and renews the certificates that have expired.",
             "After `metadata restore --new-authority`, it replaces all certificates of this host.",
             "`keelfs cluster invite` prints the token. It works once."
@@ -64,7 +65,8 @@ final class ClusterJoin implements Callable<Integer> {
     @Option(
             names = "--metadata",
             description =
-                    "Runs a metadata server, and makes this host one of an administrator. Needs a token of `cluster invite --metadata`.")
+                    "Runs a metadata server, and makes this an administrator's host. Needs"
+                            + " a token from `cluster invite --metadata`.")
     boolean metadata;
 
     @Option(
@@ -78,7 +80,7 @@ final class ClusterJoin implements Callable<Integer> {
             names = "--port",
             paramLabel = "PORT",
             description =
-                    "Port of the metadata server; it also takes the next three; default: "
+                    "Port of the metadata server; it also uses the next three ports; default: "
                             + ConfigFiles.METADATA_PORT
                             + ".")
     @Nullable Integer port;

@@ -63,7 +63,8 @@ public final class CoordCommand implements Callable<Integer> {
             names = "--replication",
             paramLabel = "R",
             description =
-                    "Replicas of each chunk without parity; default: 3, at most the number of nodes, later what it was.")
+                    "Replicas of each chunk without parity; default: 3, at most the number"
+                            + " of nodes. Later starts keep the previous value.")
     @Nullable Integer replication;
 
     @Option(

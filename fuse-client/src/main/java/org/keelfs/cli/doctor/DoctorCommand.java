@@ -39,9 +39,9 @@ import picocli.CommandLine.Parameters;
         name = "doctor",
         footer = "%nExample: keelfs doctor TOKEN --node /disk1",
         description = {
-            "Checks this host and its connections, and names a remedy for each problem.",
+            "Checks this host and its connections, and suggests a fix for each problem.",
             "Checks /dev/fuse, the kernel, free space, certificates, the clock, and TLS connections to each metadata server and storage node.",
-            "Changes nothing. Ends with exit code 8 if a check has failed."
+            "Changes nothing. Exits with code 8 if a check has failed."
         })
 public final class DoctorCommand implements Callable<Integer> {
     @Parameters(
@@ -61,7 +61,7 @@ public final class DoctorCommand implements Callable<Integer> {
             names = "--dir",
             paramLabel = "DIR",
             description = {
-                "A directory that scripts/up or `keelfs cluster` made;",
+                "Directory created by scripts/up or `keelfs cluster`;",
                 "default: /etc/keelfs and your login, or ./run in a checkout."
             })
     @Nullable Path dir;

@@ -100,7 +100,7 @@ public final class AccessCommand {
 
     @Command(
             name = "grant",
-            description = "Lets a group read or write a tree, and what is made in it later.")
+            description = "Lets a group read or write a tree, including files created later.")
     static final class GrantAccess extends OnTree {
         @Parameters(
                 index = "2",
@@ -124,7 +124,9 @@ public final class AccessCommand {
         }
     }
 
-    @Command(name = "revoke", description = "Takes back what `access grant` gave to a group.")
+    @Command(
+            name = "revoke",
+            description = "Revokes the permissions that `access grant` gave to a group.")
     static final class RevokeAccess extends OnTree {
         @Parameters(
                 index = "2",

@@ -29,7 +29,7 @@ import picocli.CommandLine.Parameters;
         name = "du",
         footer = "%nExample: keelfs du /mnt/keelfs/projects",
         description = {
-            "Shows the size and the number of all files below directories, at once.",
+            "Instantly shows the total size and file count of directory trees.",
             "If the first PATH is on a local mount, all are local paths. Otherwise, or with --dir, --config or --volume, all are paths in the volume."
         })
 public final class DuCommand implements Callable<Integer> {

@@ -34,8 +34,8 @@ import picocli.CommandLine.Parameters;
         name = "get",
         footer = "%nExample: keelfs get docs/report.pdf report.pdf",
         description =
-                "Copies a file out of a volume, without a mount. It appears atomically when all"
-                        + " of it is there.")
+                "Copies a file out of a volume, without a mount. The copy appears"
+                        + " atomically once it is complete.")
 public final class GetCommand implements Callable<Integer> {
     @Mixin VolumeSession.Options options = new VolumeSession.Options();
 
@@ -49,7 +49,10 @@ public final class GetCommand implements Callable<Integer> {
             description = "Local file; - is standard output.")
     String file = "";
 
-    @Option(names = "--out", paramLabel = "FILE", description = "The same as the parameter FILE.")
+    @Option(
+            names = "--out",
+            paramLabel = "FILE",
+            description = "Alternative to the FILE parameter.")
     String fileOption = "";
 
     @Override

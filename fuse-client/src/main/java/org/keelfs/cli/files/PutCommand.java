@@ -35,15 +35,15 @@ import picocli.CommandLine.Parameters;
         name = "put",
         footer = "%nExample: keelfs put report.pdf docs/report.pdf",
         description =
-                "Copies a file into a volume, without a mount. It appears atomically when all of"
-                        + " it is durable, and replaces an older file. Missing directories are"
-                        + " made with it.")
+                "Copies a file into a volume, without a mount. The file appears atomically"
+                        + " once it is durable, replacing any existing file. Missing directories are"
+                        + " created.")
 public final class PutCommand implements Callable<Integer> {
     @Mixin VolumeSession.Options options = new VolumeSession.Options();
 
     @Mixin ParityOptions parity = new ParityOptions();
 
-    @Option(names = "--dedup", description = "Store equal chunks once; needs --parity.")
+    @Option(names = "--dedup", description = "Store identical chunks only once; needs --parity.")
     boolean dedup;
 
     @Parameters(index = "0", paramLabel = "FILE", description = "Local file; - is standard input.")
@@ -56,7 +56,10 @@ public final class PutCommand implements Callable<Integer> {
             description = "Path in the volume.")
     String name = "";
 
-    @Option(names = "--name", paramLabel = "NAME", description = "The same as the parameter NAME.")
+    @Option(
+            names = "--name",
+            paramLabel = "NAME",
+            description = "Alternative to the NAME parameter.")
     String nameOption = "";
 
     @Override

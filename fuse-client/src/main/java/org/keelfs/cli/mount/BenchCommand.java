@@ -31,7 +31,9 @@ public final class BenchCommand implements Callable<Integer> {
     private static final int MIB = 1 << 20;
     private static final int PAGE = 4096;
 
-    @Parameters(paramLabel = "DIR", description = "Directory to work in; all is removed again.")
+    @Parameters(
+            paramLabel = "DIR",
+            description = "Directory to work in; the test files are removed afterwards.")
     Path directory = Path.of("");
 
     @Option(

@@ -87,8 +87,9 @@ public final class JobCommand {
             name = "release",
             description = {
                 "Lets a stopped job make changes again.",
-                "First end the programs of the job that were running during the conflict, because they may overwrite another host's work."
-                        + " Root may release any job, and other users their own."
+                "First terminate the job's processes that were running during the conflict,"
+                        + " because they may overwrite another host's work. Root may release any job,"
+                        + " and other users their own."
             })
     static final class ReleaseJob implements Callable<Integer> {
         @Parameters(index = "0", paramLabel = "DIR", description = "Any directory of the mount.")

@@ -35,7 +35,7 @@ import picocli.CommandLine.Parameters;
         footer = "%nExample: keelfs mount main /mnt/keelfs",
         description = {
             "Mounts a volume and serves it until it is unmounted or stopped by a signal.",
-            "`keelfs umount DIR`, SIGTERM and SIGINT save everything and unmount.",
+            "`keelfs umount DIR`, SIGTERM and SIGINT flush all changes and unmount.",
             "A mount on DIR whose process has died is replaced."
         })
 public final class MountCommand implements Callable<Integer> {
@@ -57,9 +57,9 @@ public final class MountCommand implements Callable<Integer> {
             paramLabel = "OPTIONS",
             split = ",",
             description =
-                    "Settings as SETTING=VALUE,...; a setting alone means true. They win over the"
-                            + " environment and the file. `keelfs config describe mount` documents"
-                            + " them.")
+                    "Settings as SETTING=VALUE,...; a setting alone means true. They"
+                            + " override the environment and the file. `keelfs config describe mount`"
+                            + " documents them.")
     List<String> options = new ArrayList<>();
 
     @Option(
@@ -74,7 +74,8 @@ public final class MountCommand implements Callable<Integer> {
             names = "--dir",
             paramLabel = "CLUSTER_DIR",
             description =
-                    "A directory that scripts/up or `keelfs cluster` made. Its client.yaml is the configuration.")
+                    "Directory created by scripts/up or `keelfs cluster`. Its client.yaml"
+                            + " is the configuration.")
     @Nullable Path dir;
 
     /**

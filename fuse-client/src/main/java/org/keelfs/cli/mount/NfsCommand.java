@@ -41,8 +41,8 @@ public final class NfsCommand {
             name = "export",
             footer = "%nExample: keelfs nfs export /mnt/keelfs --to 192.0.2.0/24",
             description = {
-                "Lets a network use a directory. Run again, it changes the network.",
-                "Programs there see root of their host as nobody."
+                "Exports a directory to a network. Run it again to change the network.",
+                "The root user of an NFS client is mapped to nobody."
             })
     static final class Export implements Callable<Integer> {
         @Parameters(paramLabel = "DIR", description = "A mount of Keelfs, or a directory on one.")
@@ -55,14 +55,15 @@ public final class NfsCommand {
                 description = "Network that may use the directory, for example 10.1.0.0/16.")
         String network = "";
 
-        @Option(names = "--read-only", description = "Nothing can be changed there.")
+        @Option(names = "--read-only", description = "Export the directory read-only.")
         boolean readOnly;
 
         @Option(
                 names = "--recovery-dir",
                 paramLabel = "DIR",
                 description =
-                        "For failover: a directory on Keelfs, outside of all exports, that both gateways name. It counts for all exports of this host.")
+                        "For failover: a directory on Keelfs, outside of all exports, that"
+                                + " both gateways specify. It applies to all exports of this host.")
         @Nullable Path recoveryDir;
 
         @Override
@@ -214,7 +215,7 @@ public final class NfsCommand {
         }
     }
 
-    @Command(name = "remove", description = "Ends an export.")
+    @Command(name = "remove", description = "Removes an export.")
     static final class Remove implements Callable<Integer> {
         @Parameters(paramLabel = "DIR", description = "The exported directory.")
         Path directory = Path.of("");

@@ -19,7 +19,7 @@ import picocli.CommandLine.Parameters;
         description = {
             "Flushes all changes of a mount.",
             "sync(1) does this only on a mount with the option syncfs.",
-            "Ends with exit code 3 if changes are refused, or were lost since the last sync."
+            "Exits with code 3 if changes are refused, or were lost since the last sync."
         })
 public final class SyncCommand implements Callable<Integer> {
     @Parameters(paramLabel = "DIR", description = "Any directory of the mount.")

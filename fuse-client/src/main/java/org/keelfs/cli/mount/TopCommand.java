@@ -38,7 +38,8 @@ import picocli.CommandLine.Parameters;
         footer = "%nExample: keelfs top /mnt/keelfs",
         description = {
             "Shows throughput, operations per second, p99 latency and blocked operations.",
-            "Without DIR all mounts of the cluster; with DIR the processes on that mount.",
+            "Without DIR, lists all mounts of the cluster. With DIR, lists the processes"
+                    + " that use that mount.",
             "On a terminal the list is refreshed until Ctrl-C."
         })
 public final class TopCommand implements Callable<Integer> {
@@ -55,7 +56,7 @@ public final class TopCommand implements Callable<Integer> {
             names = "--interval",
             paramLabel = "SECONDS",
             defaultValue = "2",
-            description = "Time between two lists; default: 2.")
+            description = "Refresh interval; default: 2.")
     int seconds;
 
     @Mixin final JsonOption json = new JsonOption();

@@ -46,7 +46,8 @@ import picocli.CommandLine.Parameters;
         footer = "%nExample: keelfs trace /mnt/keelfs --duration 10s --summary",
         description = {
             "Prints the FUSE requests and RPCs of a mount, with start and duration.",
-            "Each call appears when it ends. Ctrl-C stops, and prints the sums. For root and the owner of the mount."
+            "Each call is printed when it completes. Ctrl-C stops tracing and prints the"
+                    + " totals. Only root and the owner of the mount may trace it."
         })
 public final class TraceCommand implements Callable<Integer> {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
@@ -73,7 +74,7 @@ public final class TraceCommand implements Callable<Integer> {
             description = "Stop after this time, as 10s; default: at Ctrl-C.")
     @Nullable Duration duration;
 
-    @Option(names = "--summary", description = "Print only the sums.")
+    @Option(names = "--summary", description = "Print only the totals.")
     boolean onlySums;
 
     @Mixin final JsonOption.Lines json = new JsonOption.Lines();

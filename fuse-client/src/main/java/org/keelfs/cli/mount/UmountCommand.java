@@ -32,10 +32,10 @@ import picocli.CommandLine.Parameters;
         name = "umount",
         footer = "%nExample: keelfs umount /mnt/keelfs",
         description = {
-            "Unmounts, and waits until everything is saved. Fails while a program uses the mount.",
-            "After 30 s without progress it names the unsaved files, and ends with exit code 3.",
+            "Unmounts, and waits until all changes are flushed. Fails if the mount is in use.",
+            "After 30 s without progress it lists the unflushed files, and exits with code 3.",
             "A container keeps its copy of the mount, and the directory can be mounted again.",
-            "A mount whose process is dead is taken away."
+            "A mount whose process has died is removed."
         })
 public final class UmountCommand implements Callable<Integer> {
     /**
@@ -62,7 +62,8 @@ public final class UmountCommand implements Callable<Integer> {
     @Option(
             names = {"-f", "--force"},
             description =
-                    "Also while programs use the mount. Their calls fail, also the waiting ones.")
+                    "Unmount even if applications use the mount. Their calls fail,"
+                            + " including blocked ones.")
     boolean force;
 
     @Override

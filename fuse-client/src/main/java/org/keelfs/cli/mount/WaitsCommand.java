@@ -22,8 +22,8 @@ import picocli.CommandLine.Parameters;
         name = "waits",
         footer = "%nExample: keelfs waits /mnt/keelfs",
         description = {
-            "Says what the programs on a mount wait for, and names stopped jobs.",
-            "Users other than root see their own programs."
+            "Shows what the processes on a mount are waiting for, and lists stopped jobs.",
+            "Users other than root see only their own processes."
         })
 public final class WaitsCommand implements Callable<Integer> {
     @Parameters(paramLabel = "DIR", description = "Any directory of the mount.")

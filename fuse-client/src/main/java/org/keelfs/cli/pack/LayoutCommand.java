@@ -37,7 +37,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "layout",
         footer = "%nExample: keelfs layout /archive/monday.tar",
-        description = "Shows each chunk of a file with its form, SHA-256 and nodes.")
+        description = "Shows each chunk of a file with its storage format, SHA-256 and nodes.")
 public final class LayoutCommand implements Callable<Integer> {
     private static final long SECTOR = SectorRun.SECTOR_BYTES;
 

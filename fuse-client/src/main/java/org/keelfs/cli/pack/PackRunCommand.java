@@ -35,7 +35,8 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "run",
         description =
-                "Packs cold files by the rules, or PATH with --parity. Programs go on, and Ctrl-C is safe.")
+                "Packs cold files by the rules, or PATH with --parity. Files stay usable,"
+                        + " and Ctrl-C is safe.")
 final class PackRunCommand implements Callable<Integer> {
     private static final String PURPOSE = "(pack run)";
 
@@ -45,7 +46,7 @@ final class PackRunCommand implements Callable<Integer> {
     @Parameters(
             arity = "0..1",
             paramLabel = "PATH",
-            description = VolumePath.HELP + "; default: all that has a rule.")
+            description = VolumePath.HELP + "; default: every directory that has a rule.")
     @Nullable String path;
 
     @Option(

@@ -24,7 +24,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
 /** The command {@code keelfs pack status}. */
-@Command(name = "status", description = "Shows the space that packs save.")
+@Command(name = "status", description = "Shows the space saved by erasure-coded chunks (packs).")
 final class PackStatusCommand implements Callable<Integer> {
     private static final long SECTOR = SectorRun.SECTOR_BYTES;
 

@@ -35,8 +35,8 @@ final class RuleOptions {
             arity = "0..1",
             fallbackValue = "*",
             description =
-                    "Store equal chunks once, in files whose name fits PATTERN, such as '*.iso';"
-                            + " without PATTERN in all files. May be repeated.")
+                    "Store identical chunks only once, in files whose name matches PATTERN,"
+                            + " such as '*.iso'; without PATTERN in all files. May be repeated.")
     List<String> dedup = new ArrayList<>();
 
     @Option(

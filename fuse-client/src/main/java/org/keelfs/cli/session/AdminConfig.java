@@ -15,6 +15,6 @@ import org.keelfs.config.Setting;
 public record AdminConfig(
         @Setting(doc = "Host of the metadata server.", value = "127.0.0.1") String metadataHost,
         @Setting(doc = "Port of the metadata server.", min = 1, max = 65_535) int metadataPort,
-        @Setting(doc = "Certificate of the cluster's authority, PEM.") Path ca,
+        @Setting(doc = "Certificate of the cluster's CA, PEM.") Path ca,
         @Setting(doc = "Certificate of the administrator, PEM.") Path cert,
         @Setting(doc = "Key of that certificate, PEM.") Path key) {}

@@ -17,7 +17,7 @@ public final class AdminOptions {
             names = "--dir",
             paramLabel = "DIR",
             description = {
-                "A directory that scripts/up or `keelfs cluster` made;",
+                "Directory created by scripts/up or `keelfs cluster`;",
                 "default: /etc/keelfs, or ./run in a checkout."
             })
     @Nullable Path dir;
@@ -26,7 +26,7 @@ public final class AdminOptions {
             names = "--config",
             paramLabel = "FILE",
             description =
-                    "Configuration of an administrator; default: admin.yaml, which --dir locates.")
+                    "Administrator's configuration; default: the admin.yaml found through --dir.")
     @Nullable Path config;
 
     /** Whether the command line names an administrator's settings. */

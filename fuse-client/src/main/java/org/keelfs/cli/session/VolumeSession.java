@@ -59,7 +59,7 @@ public final class VolumeSession implements AutoCloseable {
                 names = "--dir",
                 paramLabel = "DIR",
                 description = {
-                    "A directory that scripts/up or `keelfs cluster` made;",
+                    "Directory created by scripts/up or `keelfs cluster`;",
                     "default: /etc/keelfs, or ./run in a checkout."
                 })
         @Nullable Path dir;
@@ -68,19 +68,20 @@ public final class VolumeSession implements AutoCloseable {
                 names = "--config",
                 paramLabel = "FILE",
                 description =
-                        "Configuration of a mount; default: your login, else client.yaml, which --dir locates.")
+                        "Client configuration file; default: your login, or else the"
+                                + " client.yaml found through --dir.")
         @Nullable Path config;
 
         @Option(
                 names = "--volume",
                 paramLabel = "VOLUME",
-                description = "Name of the volume; default: the one of the configuration.")
+                description = "Name of the volume; default: the configured volume.")
         @Nullable String volume;
 
         @Option(
                 names = "--transport",
                 paramLabel = "PROTOCOL",
-                description = "tcp or quic; default: the one of the configuration, else tcp.")
+                description = "tcp or quic; default: as configured, or else tcp.")
         @Nullable String transport;
 
         /** The files of this host. */

@@ -29,7 +29,8 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "diff",
         description = {
-            "Lists what differs between two snapshots, without a mount. The time depends only on the changes.",
+            "Lists what differs between two snapshots, without a mount. The run time"
+                    + " depends only on the changes.",
             "A renamed directory is one change. The lines have no particular order."
         })
 final class DiffCommand implements Callable<Integer> {
@@ -42,7 +43,7 @@ final class DiffCommand implements Callable<Integer> {
             index = "1",
             arity = "0..1",
             paramLabel = "NEWER",
-            description = "Name of a younger snapshot; default: the live volume.")
+            description = "Name of a newer snapshot; default: the live volume.")
     @Nullable String newer;
 
     @Mixin final JsonOption.Lines json = new JsonOption.Lines();

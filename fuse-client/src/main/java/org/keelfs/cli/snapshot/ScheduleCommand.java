@@ -23,7 +23,7 @@ import picocli.CommandLine.Option;
         footer = "%nExample: keelfs snapshot schedule --keep 1h:24,1d:30",
         description = {
             "Shows or sets the schedule by which the metadata server makes and deletes snapshots.",
-            "It deletes only snapshots that it has made, and only after a new one."
+            "It deletes only snapshots that it has created, and only after creating a new one."
         })
 final class ScheduleCommand implements Callable<Integer> {
     /** The limit imposed by the request message. */
@@ -35,7 +35,8 @@ final class ScheduleCommand implements Callable<Integer> {
             names = "--keep",
             paramLabel = "PERIOD:COUNT,...",
             description =
-                    "15m:8,1d:30 keeps one snapshot of each of the last 8 quarters of an hour, and of the last 30 days.")
+                    "15m:8,1d:30 keeps one snapshot for each of the last eight 15-minute"
+                            + " periods and each of the last 30 days.")
     @Nullable String keep;
 
     @Option(names = "--off", description = "End the schedule. Its snapshots stay.")

@@ -131,7 +131,9 @@ public final class SnapshotCommand {
             footer = "%nExample: keelfs snapshot list --volume projects",
             description = {
                 "Lists the snapshots of a volume, the oldest first.",
-                "HOLDS AT MOST: contents that were replaced or deleted before the next snapshot, for one replica. A deletion may free less."
+                "The column HOLDS AT MOST is the size of the data that was overwritten or"
+                        + " deleted before the next snapshot, counting one replica. Deleting the"
+                        + " snapshot may free less."
             })
     static final class ListSnapshots implements Callable<Integer> {
         @Mixin VolumeSession.Options options = new VolumeSession.Options();
@@ -175,14 +177,14 @@ public final class SnapshotCommand {
             name = "remove",
             aliases = "delete",
             description =
-                    "Deletes snapshots, for ever. The server frees their space in steps afterwards.")
+                    "Permanently deletes snapshots. The server then frees their space gradually.")
     static final class DeleteSnapshot implements Callable<Integer> {
         @Mixin VolumeSession.Options options = new VolumeSession.Options();
 
         @Parameters(
                 arity = "1..*",
                 paramLabel = "NAME",
-                description = "Names of the snapshots. With an unknown name, none is deleted.")
+                description = "Names of the snapshots. If any name is unknown, nothing is deleted.")
         List<String> names = new ArrayList<>();
 
         @Override

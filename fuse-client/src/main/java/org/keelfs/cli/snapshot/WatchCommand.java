@@ -33,7 +33,8 @@ import picocli.CommandLine.Parameters;
         footer = "%nExample: keelfs watch /mnt/keelfs/incoming",
         description = {
             "Prints what any host changes below a directory, until Ctrl-C.",
-            "The events are create, remove, rename, exchange, write and attributes. The line 'lost' says that some are missing."
+            "The events are create, remove, rename, exchange, write and attributes. The"
+                    + " line 'lost' means that some events were missed."
         })
 public final class WatchCommand implements Callable<Integer> {
     /**

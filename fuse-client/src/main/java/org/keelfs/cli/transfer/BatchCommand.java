@@ -35,7 +35,8 @@ import picocli.CommandLine.Parameters;
         name = "batch",
         footer = "%nExample: keelfs batch changes.txt",
         description = {
-            "Changes many names in few round trips, without a mount. Prints the number of each line, and OK or its errno.",
+            "Runs many namespace operations in few round trips, without a mount. Prints"
+                    + " each line number with OK or an errno.",
             "The lines are: mkdir PATH, create PATH, unlink PATH, rmdir PATH, rename OLD NEW, noreplace OLD NEW, exchange ONE OTHER, link OLD NEW, symlink TARGET NEW. \\xHH stands for any byte."
         })
 public final class BatchCommand implements Callable<Integer> {

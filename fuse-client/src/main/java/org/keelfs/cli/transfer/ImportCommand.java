@@ -48,19 +48,22 @@ public final class ImportCommand implements Callable<Integer> {
     @Option(
             names = "--to",
             paramLabel = "PATH",
-            description = "Directory in the volume, which is made if need be; default: the root.")
+            description = "Directory in the volume, created if necessary; default: the root.")
     String to = "/";
 
     @Option(
             names = "--force",
             description =
-                    "Apply a stream of `export --since` although the directory is not marked as a copy of the older snapshot. Allow --delete in a directory that is no copy.")
+                    "Apply a stream of `export --since` even if the directory is not marked"
+                            + " as a copy of the older snapshot. Allow --delete in a directory that"
+                            + " is not marked as a copy.")
     boolean force;
 
     @Option(
             names = "--delete",
             description =
-                    "With the stream of a whole snapshot: remove all other names, so that the directory is a copy again.")
+                    "When importing a full snapshot, delete all entries that are not in it,"
+                            + " so that the directory matches the snapshot.")
     boolean deletes;
 
     @Override

@@ -54,9 +54,10 @@ import picocli.CommandLine.Parameters;
         name = "restore",
         footer = "%nExample: keelfs restore /mnt/keelfs/report.odt --from monday",
         description = {
-            "Brings back a file or a tree from a snapshot. No byte is copied.",
+            "Restores a file or a tree from a snapshot, without copying data.",
             "With the role root, it overwrites files, and without --to it also removes files that are newer than the snapshot.",
-            "If the target exists, it takes a snapshot first, so that you can undo this. Other users remove nothing."
+            "If the target exists, it takes a snapshot first, so that you can undo this."
+                    + " Without the role root, nothing is removed."
         })
 public final class RestorePathCommand implements Callable<Integer> {
     /**

@@ -33,7 +33,8 @@ import picocli.CommandLine.Parameters;
         name = "versions",
         footer = "%nExample: keelfs versions /mnt/keelfs/report.odt",
         description =
-                "Lists each snapshot in which a file differs from the snapshot before, also if the file is deleted now.")
+                "Lists each snapshot in which a file differs from the snapshot before, even"
+                        + " if the file has since been deleted.")
 public final class VersionsCommand implements Callable<Integer> {
     private static final String REFUSED = "no permission";
 

@@ -35,25 +35,27 @@ public final class LogInCommand implements Callable<Integer> {
             arity = "0..1",
             paramLabel = "TOKEN",
             description =
-                    "From `keelfs user add`, or the address that `keelfs whoami` prints; default: that of the last login here.")
+                    "From `keelfs user add`, or the address that `keelfs whoami` prints;"
+                            + " default: the address of the last login on this device.")
     @Nullable String token;
 
     @Option(
             names = "--token-file",
             paramLabel = "FILE",
-            description = "Has the token" + SecretInput.SOURCES)
+            description = "File with the token" + SecretInput.SOURCES)
     @Nullable Path tokenFile;
 
     @Option(
             names = "--password-file",
             paramLabel = "FILE",
-            description = "Has your password" + SecretInput.SOURCES)
+            description = "File with your password" + SecretInput.SOURCES)
     @Nullable Path passwordFile;
 
     @Option(
             names = "--with-password",
             description =
-                    "The token is used already: take only its address, and log in with the password.")
+                    "For a token that was already used: take only its address, and log in"
+                            + " with the password.")
     boolean withPassword;
 
     @Option(

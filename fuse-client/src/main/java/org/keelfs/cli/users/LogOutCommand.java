@@ -11,7 +11,8 @@ import picocli.CommandLine.Command;
         name = "logout",
         footer = "%nExample: keelfs logout",
         description =
-                "Deletes your certificate and your keys from this device. Running mounts go on until you unmount them.")
+                "Deletes your certificate and your keys from this device. Existing mounts"
+                        + " keep working until you unmount them.")
 public final class LogOutCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {

@@ -14,7 +14,7 @@ import picocli.CommandLine.Parameters;
         name = "role",
         footer = "%nExample: keelfs role grant staff projects writer",
         description =
-                "Gives users and groups their roles in volumes. The highest role of a user counts.",
+                "Gives users and groups their roles in volumes. A user's highest role applies.",
         subcommands = {
             RoleCommand.Grant.class,
             RoleCommand.Revoke.class,

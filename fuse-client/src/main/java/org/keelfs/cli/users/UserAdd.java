@@ -34,7 +34,8 @@ final class UserAdd implements Callable<Integer> {
             names = "--role",
             paramLabel = "ROLE",
             description =
-                    "Her role in the volumes of --volume: reader, writer or root; default: writer.")
+                    "The user's role in the volumes given with --volume: reader, writer or"
+                            + " root; default: writer.")
     @Nullable VolumeRole role;
 
     @Override

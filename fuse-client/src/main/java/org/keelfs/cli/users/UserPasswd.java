@@ -23,8 +23,12 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "passwd",
         description = {
-            "Changes your own password, and prints a new recovery code. The logins of your other devices end. Unmount first: a mount can lose unsaved changes.",
-            "With USER, an administrator resets that user's password and prints a new token. The user's logins end and the wallet is lost, so name the volumes with --volume. Private volumes need the recovery code. A disabled user stays disabled."
+            "Changes your own password, and prints a new recovery code. Your other devices"
+                    + " are logged out. Unmount first: a mount can lose unsaved changes.",
+            "With USER, an administrator resets that user's password and prints a new"
+                    + " token. The user is logged out and their wallet of volume keys is lost, so"
+                    + " specify the volumes with --volume. Private volumes need the recovery code. A"
+                    + " disabled user stays disabled."
         })
 final class UserPasswd implements Callable<Integer> {
     @Mixin TokenOptions token = new TokenOptions();
@@ -38,19 +42,20 @@ final class UserPasswd implements Callable<Integer> {
     @Option(
             names = "--password-file",
             paramLabel = "FILE",
-            description = "Has your present password" + SecretInput.SOURCES)
+            description = "File with your present password" + SecretInput.SOURCES)
     @Nullable Path passwordFile;
 
     @Option(
             names = "--new-password-file",
             paramLabel = "FILE",
-            description = "Has your new password" + SecretInput.SOURCES)
+            description = "File with your new password" + SecretInput.SOURCES)
     @Nullable Path newPasswordFile;
 
     @Option(
             names = "--keep-logins",
             description =
-                    "All your logins and mounts go on. Only for a password that nobody else knows.")
+                    "Keep all your logins and mounts. Use this only if nobody else knows"
+                            + " the old password.")
     boolean keepsLogins;
 
     @Override

@@ -25,20 +25,20 @@ import picocli.CommandLine.Option;
 @Command(
         name = "recover",
         description = {
-            "Gets your private volumes back after a reset of your password.",
+            "Recovers your private volumes after a password reset.",
             "Log in first. The command asks for the recovery code of your earlier password, and for your new password."
         })
 final class UserRecover implements Callable<Integer> {
     @Option(
             names = "--code-file",
             paramLabel = "FILE",
-            description = "Has the recovery code" + SecretInput.SOURCES)
+            description = "File with the recovery code" + SecretInput.SOURCES)
     @Nullable Path codeFile;
 
     @Option(
             names = "--password-file",
             paramLabel = "FILE",
-            description = "Has your password" + SecretInput.SOURCES)
+            description = "File with your password" + SecretInput.SOURCES)
     @Nullable Path passwordFile;
 
     @Override
@@ -87,7 +87,7 @@ final class UserRecover implements Callable<Integer> {
         @Option(
                 names = "--password-file",
                 paramLabel = "FILE",
-                description = "Has your password" + SecretInput.SOURCES)
+                description = "File with your password" + SecretInput.SOURCES)
         @Nullable Path passwordFile;
 
         @Override

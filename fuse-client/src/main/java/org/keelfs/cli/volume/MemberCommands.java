@@ -32,8 +32,9 @@ final class MemberCommands {
     @Command(
             name = "revoke",
             description = {
-                "Takes a private volume back from a member. Her mounts end.",
-                "The user cannot read contents that are written after this command has returned, even with all disks, but can still read names."
+                "Revokes a member's access to a private volume and terminates their mounts.",
+                "The user cannot read contents that are written after this command has"
+                        + " returned, even with access to all disks, but can still read file names."
             })
     static final class RevokeMember implements Callable<Integer> {
         @Parameters(index = "0", paramLabel = "VOLUME", description = VOLUME)
@@ -72,8 +73,10 @@ final class MemberCommands {
     @Command(
             name = "rekey",
             description = {
-                "Gives a private volume a new key for later writes. Nothing is encrypted again.",
-                "A volume needs this when a restore of the metadata has undone a revocation. You then grant each member anew."
+                "Gives a private volume a new key for later writes. Existing data is not"
+                        + " re-encrypted.",
+                "A volume needs this when a restore of the metadata has undone a"
+                        + " revocation. You must then grant each member access again."
             })
     static final class Rekey implements Callable<Integer> {
         @Option(
@@ -85,7 +88,7 @@ final class MemberCommands {
         @Option(
                 names = "--password-file",
                 paramLabel = "FILE",
-                description = "With --new-secret: has your password" + SecretInput.SOURCES)
+                description = "With --new-secret: file with your password" + SecretInput.SOURCES)
         @Nullable Path passwordFile;
 
         @Parameters(paramLabel = "VOLUME", description = VOLUME)

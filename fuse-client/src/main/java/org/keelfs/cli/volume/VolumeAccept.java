@@ -38,19 +38,20 @@ final class VolumeAccept implements Callable<Integer> {
     @Option(
             names = "--token-file",
             paramLabel = "FILE",
-            description = "Has the token" + SecretInput.SOURCES)
+            description = "File with the token" + SecretInput.SOURCES)
     @Nullable Path tokenFile;
 
     @Option(
             names = "--password-file",
             paramLabel = "FILE",
-            description = "Has your password" + SecretInput.SOURCES)
+            description = "File with your password" + SecretInput.SOURCES)
     @Nullable Path passwordFile;
 
     @Option(
             names = "--replace",
             description =
-                    "Accepts the token although this device knows another private volume of this name.")
+                    "Accepts the token even if this device knows another private volume of"
+                            + " this name.")
     boolean replaces;
 
     @Override

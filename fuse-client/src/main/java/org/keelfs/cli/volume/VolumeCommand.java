@@ -36,7 +36,7 @@ import picocli.CommandLine.Parameters;
         name = "volume",
         footer = "%nExample: keelfs volume create projects --replicas 3 --chunk-size 64M",
         description =
-                "Makes, shares and removes volumes: file systems of their own, each with its key.",
+                "Makes, shares and removes volumes: separate file systems, each with its own key.",
         subcommands = {
             VolumeCommand.Create.class,
             VolumeListing.ListVolumes.class,
@@ -96,7 +96,10 @@ public final class VolumeCommand {
                 names = "--password-file",
                 paramLabel = "FILE",
                 description =
-                        "Holds the password; default: the file that KEELFS_PASSWORD_FILE names, else a generated one in secret/volume-NAME.pass of DIR. With --private: your own password; default: the terminal.")
+                        "File containing the password; default: the file that"
+                                + " KEELFS_PASSWORD_FILE names, else a generated one in"
+                                + " secret/volume-NAME.pass of DIR. With --private: your own"
+                                + " password; default: the terminal.")
         @Nullable Path passwordFile;
 
         @Override

@@ -25,7 +25,7 @@ import picocli.CommandLine.Parameters;
         name = "grant",
         description = {
             "Gives a user the key of a volume, and prints the token for `keelfs volume accept`.",
-            "An earlier token for this user and volume ends.",
+            "Any earlier token for this user and volume becomes invalid.",
             "The owner of a private volume runs this while logged in; the default role is then writer, and an existing member keeps the same token. A member can grant to an owner who has lost the key."
         })
 final class VolumeGrant implements Callable<Integer> {

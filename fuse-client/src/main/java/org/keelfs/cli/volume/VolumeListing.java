@@ -83,7 +83,7 @@ public final class VolumeListing {
             name = "list",
             footer = "%nExample: keelfs volume list --json",
             description =
-                    "Lists the volumes with their space in use, also those that are being removed.")
+                    "Lists the volumes and their space usage, including volumes being removed.")
     static final class ListVolumes implements Callable<Integer> {
         @Mixin AdminOptions admin = new AdminOptions();
 

@@ -31,7 +31,8 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "passwd",
         description = {
-            "Changes the password of an ordinary volume. Its key stays, so mounts and users' logins go on.",
+            "Changes the password of an ordinary volume. Its key is unchanged, so mounts"
+                    + " and logins keep working.",
             "Without --new-password-file, a generated password replaces the old one in its file. After an interruption, run the same command again."
         })
 final class VolumePasswd implements Callable<Integer> {
@@ -47,7 +48,8 @@ final class VolumePasswd implements Callable<Integer> {
             names = "--new-password-file",
             paramLabel = "FILE",
             description =
-                    "Holds the new password; a missing file gets a generated one. The old file stays as it is.")
+                    "File containing the new password; if it is missing, it is created with"
+                            + " a generated password. The old file stays as it is.")
     @Nullable Path newPasswordFile;
 
     @Override

@@ -31,8 +31,10 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "remove",
         description = {
-            "Removes a volume with all its files and snapshots, for ever. Asks for the volume's name first.",
-            "An administrator removes any volume, and users their own private ones. The server frees the space in steps, also after Ctrl-C."
+            "Permanently removes a volume with all its files and snapshots. Asks for the"
+                    + " volume's name first.",
+            "An administrator may remove any volume, and users their own private ones. The"
+                    + " server frees the space gradually, even after Ctrl-C."
         })
 final class VolumeRemove implements Callable<Integer> {
     /** The interval at which the progress is polled. */
@@ -48,8 +50,7 @@ final class VolumeRemove implements Callable<Integer> {
 
     @Option(
             names = "--force",
-            description =
-                    "Remove the volume although it is mounted. Its mounts then return ENODEV.")
+            description = "Remove the volume even if it is mounted. Its mounts then return ENODEV.")
     boolean force;
 
     @Override

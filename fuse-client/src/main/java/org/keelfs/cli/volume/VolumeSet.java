@@ -27,8 +27,9 @@ import picocli.CommandLine.Parameters;
         name = "set",
         footer = "%nExample: keelfs volume set main --replicas 3",
         description = {
-            "Changes the number of replicas of a volume and its snapshots, while programs run. Packs keep their code.",
-            "The server goes on after Ctrl-C, and `keelfs status` shows the progress."
+            "Changes the number of replicas of a volume and its snapshots, online."
+                    + " Erasure-coded chunks (packs) are unchanged.",
+            "The server continues after Ctrl-C, and `keelfs status` shows the progress."
         })
 final class VolumeSet implements Callable<Integer> {
     private static final Duration POLL = Duration.ofMillis(500);
@@ -43,18 +44,17 @@ final class VolumeSet implements Callable<Integer> {
             paramLabel = "R",
             required = true,
             description =
-                    "Replicas of each chunk, from 1 to 7. 3 survive one lost node, and 5 survive two.")
+                    "Replicas of each chunk, from 1 to 7. Three replicas survive the loss"
+                            + " of one node, and five the loss of two.")
     int replicas;
 
     @Option(names = "--yes", description = "Do not ask before replicas are deleted.")
     boolean yes;
 
-    @Option(
-            names = "--force",
-            description = "Add replicas although the free space seems too small.")
+    @Option(names = "--force", description = "Add replicas even if free space seems insufficient.")
     boolean force;
 
-    @Option(names = "--no-wait", description = "Do not wait for the end.")
+    @Option(names = "--no-wait", description = "Do not wait for completion.")
     boolean noWait;
 
     @Override

@@ -3,7 +3,7 @@ package org.keelfs.client.api;
 import org.keelfs.model.Attributes;
 
 /** Which reads change access times: the mount options noatime and nodiratime. */
-public enum AccessRule {
+public enum AtimePolicy {
     ALL,
     NOT_OF_DIRECTORIES,
     NONE;

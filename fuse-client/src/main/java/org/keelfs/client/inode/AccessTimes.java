@@ -1,7 +1,7 @@
 package org.keelfs.client.inode;
 
 import org.keelfs.base.Clock;
-import org.keelfs.client.api.AccessRule;
+import org.keelfs.client.api.AtimePolicy;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.cache.CachedInode;
@@ -21,7 +21,7 @@ public final class AccessTimes {
 
     private final InodeAccess access;
     private final Clock clock;
-    private final AccessRule rule;
+    private final AtimePolicy rule;
     private final Handles handles;
     private final InodeReader reader;
     private final WriteBacks writeBacks;
@@ -32,7 +32,7 @@ public final class AccessTimes {
     public AccessTimes(
             InodeAccess access,
             Clock clock,
-            AccessRule rule,
+            AtimePolicy rule,
             Handles handles,
             InodeReader reader,
             WriteBacks writeBacks) {

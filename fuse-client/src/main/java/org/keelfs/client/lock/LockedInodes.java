@@ -223,7 +223,8 @@ public final class LockedInodes {
             RestartedServer server, Predicate<InodeId> wasBroken, Consumer<InodeId> onLost) {
         List<Runnable> reclaims = new ArrayList<>();
         for (LockedInode s : inodes.values()) {
-            // The next holder of an exposed lock has missed a change if it could break its lease.
+            // If a released lock may have been granted to another host, and the lease of a file
+            // changed under it was broken, that host has missed the changes. They are discarded.
             discardChanges(
                     s,
                     barrier.unsaved(s).stream()
@@ -255,7 +256,7 @@ public final class LockedInodes {
     /** Returns what to reclaim for this inode, or null if no job relies on its locks. */
     private static @Nullable Claim claimOf(LockedInode s, boolean resumes) {
         synchronized (s) {
-            // An idle delegation is not worth a reclaim, because all other mounts wait. After a
+            // Idle delegations are skipped, because each reclaim delays all other mounts. After a
             // suspension, another host may hold shared locks beside those of this mount.
             boolean idle = s.own.isIdle() && !s.holders.guardsRelease();
             if (idle || resumes) {

@@ -214,7 +214,7 @@ public final class ClientStack implements AutoCloseable {
                         cache,
                         data,
                         Clock.SYSTEM,
-                        new VfsOptions(config.accessRule(), config.syncClose(), jobs),
+                        new VfsOptions(config.atimePolicy(), config.syncClose(), jobs),
                         notifier,
                         kernel);
         this.checked = new CheckedFileSystem(vfs, session);

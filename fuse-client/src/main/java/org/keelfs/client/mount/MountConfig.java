@@ -10,7 +10,7 @@ import java.util.stream.Collectors;
 import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.client.api.AccessRule;
+import org.keelfs.client.api.AtimePolicy;
 import org.keelfs.client.data.DataConfig;
 import org.keelfs.client.quorum.RelayMode;
 import org.keelfs.client.volume.VolumeFiles;
@@ -34,7 +34,7 @@ public record MountConfig(
                 String snapshot,
         @Setting(doc = "Host of the metadata server", value = "127.0.0.1") String metadataHost,
         @Setting(doc = "Port of the metadata server", min = 1, max = 65_535) int metadataPort,
-        @Setting(doc = "Certificate of the cluster's authority (PEM)") Path ca,
+        @Setting(doc = "Certificate of the cluster's CA (PEM)") Path ca,
         @Setting(doc = "Certificate of this client (PEM)") Path cert,
         @Setting(doc = "Private key of this client (PEM)") Path key,
         @Setting(doc = "File with the volume's password in its first line") Path passwordFile,
@@ -62,8 +62,9 @@ public record MountConfig(
                 long cleanCacheBytes,
         @Setting(
                         doc =
-                                "Read-ahead of the kernel; needs root, 0M leaves the system's."
-                                        + " A mapped page that is missing costs a read of this size",
+                                "Read-ahead of the kernel; needs root, 0M keeps the"
+                                        + " system's setting. A page fault on an uncached mapped page"
+                                        + " causes a read of this size",
                         value = "0M",
                         max = 1_048_576)
                 int readAheadKb,
@@ -88,7 +89,8 @@ public record MountConfig(
                         value = "tcp",
                         oneOf = {"tcp", "quic"})
                 String transport,
-        @Setting(doc = "Let other users in (allow_other)", value = "true") boolean allowOther,
+        @Setting(doc = "Allow other users to access the mount (allow_other)", value = "true")
+                boolean allowOther,
         @Setting(doc = "POSIX access control lists", value = "true") boolean acl,
         @Setting(doc = "Mount read-only", value = "false") boolean ro,
         @Setting(doc = "Ignore setuid and setgid bits of programs", value = "false") boolean nosuid,
@@ -97,13 +99,18 @@ public record MountConfig(
         @Setting(doc = "Do not update access times", value = "false") boolean noatime,
         @Setting(doc = "Do not update access times of directories", value = "false")
                 boolean nodiratime,
-        @Setting(doc = "File locks count on all mounts; false: in this kernel only", value = "true")
+        @Setting(
+                        doc =
+                                "File locks apply across all mounts; false: they are local to this kernel",
+                        value = "true")
                 boolean locks,
         @Setting(doc = "Port for Prometheus on 127.0.0.1; 0 for none", value = "0", max = 65_535)
                 int metricsPort,
         @Setting(
                         doc =
-                                "Time without progress after which an operation ends with EIO; auto: no limit for mounts and block devices, 1m for commands and the adapter jnr",
+                                "Time without progress after which an operation fails with"
+                                        + " EIO; auto: no limit for mounts and block devices, 1m for"
+                                        + " commands and the adapter jnr",
                         value = Setting.AUTO,
                         min = 1,
                         max = 86_400_000)
@@ -132,11 +139,12 @@ public record MountConfig(
                                         + " handled locally under a lease or a directory delegation",
                         value = "false")
                 boolean syncNamespace,
-        @Setting(doc = "close(2) stores a written file, and reports its error", value = "false")
+        @Setting(doc = "close(2) flushes a modified file and reports write errors", value = "false")
                 boolean syncClose,
         @Setting(
                         doc =
-                                "sync(2) and syncfs(2) store everything; needs root and a loop device, and gives the mount the type fuseblk",
+                                "sync(2) and syncfs(2) flush all changes; needs root and a"
+                                        + " loop device, and gives the mount the type fuseblk",
                         value = "false")
                 boolean syncfs) {
     /** Smallest write buffer: four frames of 1 MiB. One file needs this much to keep moving. */
@@ -206,11 +214,11 @@ public record MountConfig(
     }
 
     /** Decides which access times are updated. A read-only mount updates none. */
-    public AccessRule accessRule() {
+    public AtimePolicy atimePolicy() {
         if (noatime || ro) {
-            return AccessRule.NONE;
+            return AtimePolicy.NONE;
         }
-        return nodiratime ? AccessRule.NOT_OF_DIRECTORIES : AccessRule.ALL;
+        return nodiratime ? AtimePolicy.NOT_OF_DIRECTORIES : AtimePolicy.ALL;
     }
 
     TransportKind transportKind() {

@@ -186,17 +186,17 @@ final class QuotaLedger {
         List<QuotaBalance> above = new ArrayList<>();
         List<QuotaBalance> owned = new ArrayList<>();
         for (QuotaValue quota : reply.getQuotasList()) {
-            QuotaBalance headroom =
+            QuotaBalance balance =
                     reservations.computeIfAbsent(
                             QuotaCodec.account(volume, quota), QuotaBalance::new);
-            if (question.askedAt > headroom.askedAt) {
-                headroom.askedAt = question.askedAt;
-                headroom.limit = QuotaCodec.decode(quota.getLimit());
-                headroom.used = QuotaCodec.decode(quota.getUsed());
-                headroom.included =
-                        headroom.sentAt < question.askedAt ? headroom.sent : headroom.included;
+            if (question.askedAt > balance.askedAt) {
+                balance.askedAt = question.askedAt;
+                balance.limit = QuotaCodec.decode(quota.getLimit());
+                balance.used = QuotaCodec.decode(quota.getUsed());
+                balance.included =
+                        balance.sentAt < question.askedAt ? balance.sent : balance.included;
             }
-            (headroom.account.isOwner() ? owned : above).add(headroom);
+            (balance.account.isOwner() ? owned : above).add(balance);
         }
         var scope =
                 new Scope(
@@ -211,7 +211,7 @@ final class QuotaLedger {
                         owner,
                         new Scope(
                                 owned.stream()
-                                        .filter(headroom -> headroom.account.equals(owner))
+                                        .filter(balance -> balance.account.equals(owner))
                                         .toList(),
                                 question.age,
                                 0,
@@ -275,20 +275,20 @@ final class QuotaLedger {
      *     counted yet would exceed the allowance
      */
     synchronized boolean tryReserve(List<QuotaBalance> all, Usage amount, boolean withinAllowance) {
-        for (QuotaBalance headroom : all) {
-            Usage wanted = headroom.limited(amount);
+        for (QuotaBalance balance : all) {
+            Usage wanted = balance.limited(amount);
             // One large call cannot be split. It counts as half of the allowance, and is sent at
             // once.
             var counted =
                     new Usage(
                             Math.min(wanted.blocks(), ALLOWANCE.blocks() / 2),
                             Math.min(wanted.files(), ALLOWANCE.files() / 2));
-            if (!fits(wanted, headroom.left())
-                    || (withinAllowance && !fits(counted, ALLOWANCE.minus(headroom.uncounted())))) {
+            if (!fits(wanted, balance.left())
+                    || (withinAllowance && !fits(counted, ALLOWANCE.minus(balance.uncounted())))) {
                 return false;
             }
         }
-        all.forEach(headroom -> headroom.reserved = headroom.reserved.plus(amount));
+        all.forEach(balance -> balance.reserved = balance.reserved.plus(amount));
         return true;
     }
 
@@ -303,7 +303,7 @@ final class QuotaLedger {
 
     /** Releases a reservation without adding anything. */
     synchronized void release(List<QuotaBalance> all, Usage amount) {
-        all.forEach(headroom -> headroom.reserved = headroom.reserved.minus(amount));
+        all.forEach(balance -> balance.reserved = balance.reserved.minus(amount));
     }
 
     /**
@@ -316,10 +316,10 @@ final class QuotaLedger {
             List<QuotaBalance> all, Usage reserved, Usage amount, boolean isAdded) {
         release(all, reserved);
         boolean due = false;
-        for (QuotaBalance headroom : all) {
-            headroom.added = isAdded ? headroom.added.plus(amount) : headroom.added;
-            Usage wanted = headroom.limited(amount);
-            Usage uncounted = headroom.uncounted();
+        for (QuotaBalance balance : all) {
+            balance.added = isAdded ? balance.added.plus(amount) : balance.added;
+            Usage wanted = balance.limited(amount);
+            Usage uncounted = balance.uncounted();
             due |=
                     (wanted.blocks() > 0 && uncounted.blocks() >= ALLOWANCE.blocks() / 2)
                             || (wanted.files() > 0 && uncounted.files() >= ALLOWANCE.files() / 2);
@@ -330,7 +330,7 @@ final class QuotaLedger {
     /** Returns the first quota without enough headroom for the amount, or null. */
     synchronized @Nullable QuotaBalance lacking(List<QuotaBalance> all, Usage amount) {
         return all.stream()
-                .filter(headroom -> !fits(headroom.limited(amount), headroom.left()))
+                .filter(balance -> !fits(balance.limited(amount), balance.left()))
                 .findFirst()
                 .orElse(null);
     }
@@ -339,10 +339,9 @@ final class QuotaLedger {
      * Returns whether the quota lacks the headroom even if the server's figure already includes all
      * additions of this mount.
      */
-    synchronized boolean surelyLacks(QuotaBalance headroom, Usage amount) {
+    synchronized boolean surelyLacks(QuotaBalance balance, Usage amount) {
         return !fits(
-                headroom.limited(amount),
-                headroom.limit.minus(headroom.used).minus(headroom.reserved));
+                balance.limited(amount), balance.limit.minus(balance.used).minus(balance.reserved));
     }
 
     /** Returns the number of blocks left in the tightest of these quotas. */
@@ -350,7 +349,7 @@ final class QuotaLedger {
         return Math.max(
                 0,
                 all.stream()
-                        .mapToLong(headroom -> headroom.left().blocks())
+                        .mapToLong(balance -> balance.left().blocks())
                         .min()
                         .orElse(Usage.NO_LIMIT));
     }
@@ -358,7 +357,7 @@ final class QuotaLedger {
     // ---- sending ----
 
     synchronized boolean hasPendingBlocks(List<QuotaBalance> all) {
-        return all.stream().anyMatch(headroom -> headroom.added.blocks() != headroom.sent.blocks());
+        return all.stream().anyMatch(balance -> balance.added.blocks() != balance.sent.blocks());
     }
 
     /**
@@ -369,11 +368,10 @@ final class QuotaLedger {
      */
     synchronized Map<QuotaBalance, Usage> beforeSending(boolean withSizes) {
         Map<QuotaBalance, Usage> sending = new IdentityHashMap<>();
-        for (QuotaBalance headroom : reservations.values()) {
-            if (!headroom.added.equals(headroom.sent)) {
+        for (QuotaBalance balance : reservations.values()) {
+            if (!balance.added.equals(balance.sent)) {
                 sending.put(
-                        headroom,
-                        withSizes ? headroom.added : new Usage(0, headroom.added.files()));
+                        balance, withSizes ? balance.added : new Usage(0, balance.added.files()));
             }
         }
         return sending;
@@ -382,9 +380,9 @@ final class QuotaLedger {
     synchronized void onSent(Map<QuotaBalance, Usage> sent) {
         long now = ++clock;
         sent.forEach(
-                (headroom, amount) -> {
-                    headroom.sent = headroom.sent.max(amount);
-                    headroom.sentAt = now;
+                (balance, amount) -> {
+                    balance.sent = balance.sent.max(amount);
+                    balance.sentAt = now;
                 });
     }
 }

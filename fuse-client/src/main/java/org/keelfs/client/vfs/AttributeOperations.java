@@ -128,9 +128,9 @@ final class AttributeOperations {
         }
         Long size = change.size();
         if (size == null) {
-            try (Reservation headroom = quotas.chown(call, inode, change.uid(), change.gid())) {
-                Attributes changed = setOrRemoved(call, inode, change, headroom.needsServer());
-                headroom.use();
+            try (Reservation reservation = quotas.chown(call, inode, change.uid(), change.gid())) {
+                Attributes changed = setOrRemoved(call, inode, change, reservation.needsServer());
+                reservation.use();
                 return changed;
             }
         }
@@ -185,23 +185,23 @@ final class AttributeOperations {
 
     private Attributes setSize(Call call, InodeUse use, long size, AttributeChange change) {
         Attributes known = use.attributes(call);
-        try (Reservation headroom = quotas.grow(call, use, size);
+        try (Reservation reservation = quotas.grow(call, use, size);
                 FileState state = access.lock(call, use.inode())) {
             locks.check(change.handle());
             writers.beforeWrite(call, state);
             OwnedFile file = state.owned();
             Attributes resized;
             boolean mayDecide =
-                    known.flags() == 0 && change.isLikeWrite() && !headroom.needsServer();
+                    known.flags() == 0 && change.isLikeWrite() && !reservation.needsServer();
             if (mayDecide && grow(state, size, change)) {
                 resized = reader.overlay(known);
             } else {
                 call.beforeWait(WaitRank.SERVER);
                 resize(state, size);
-                resized = apply(call, state, change, headroom.needsServer());
+                resized = apply(call, state, change, reservation.needsServer());
             }
             file.wasTruncated = true;
-            headroom.use();
+            reservation.use();
             return resized;
         }
     }

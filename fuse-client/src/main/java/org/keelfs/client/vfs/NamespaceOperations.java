@@ -457,7 +457,7 @@ final class NamespaceOperations {
                         true,
                         true,
                         0);
-        try (Reservation headroom = quotas.newInode(call, parent);
+        try (Reservation reservation = quotas.newInode(call, parent);
                 var use = new AwaitedUse()) {
             List<IssuedCommand> commands = List.of(writer.issue(call.caller(), create));
             Consumer<SubmitReply> learn =
@@ -468,7 +468,7 @@ final class NamespaceOperations {
                                     call.job(), commands, Call::answerEarly, learn)
                             : writer.submit(call.job(), commands, learn);
             Attributes attributes = outcomes.getFirst().orThrow().inodeOrThrow();
-            headroom.use();
+            reservation.use();
             try (FileState state = access.lock(attributes.inode())) {
                 state.handles.pinned(true);
                 return new Created(
@@ -479,10 +479,10 @@ final class NamespaceOperations {
 
     Entry link(Call call, InodeId inode, InodeId parent, Name name) {
         try (Reservation forName = quotas.newName(call, inode);
-                Reservation headroom = quotas.link(call, inode, parent)) {
-            Entry linked = addName(call, inode, parent, name, headroom.needsServer());
+                Reservation reservation = quotas.link(call, inode, parent)) {
+            Entry linked = addName(call, inode, parent, name, reservation.needsServer());
             forName.use();
-            headroom.use();
+            reservation.use();
             return linked;
         }
     }

@@ -92,14 +92,14 @@ final class SpaceOperations {
         boolean zeroes = (mode & (OpenFlags.FALLOC_PUNCH_HOLE | OpenFlags.FALLOC_ZERO_RANGE)) != 0;
         try (InodeUse use = access.use(call, inode, LeaseMode.WRITE, false)) {
             InodeFlags.requireMayAllocate(use.attributes(call), mode);
-            try (Reservation headroom = quotas.grow(call, use, keepSize ? 0 : offset + length);
+            try (Reservation reservation = quotas.grow(call, use, keepSize ? 0 : offset + length);
                     FileState state = access.lock(call, inode)) {
                 files.beforeWrite(call, state, handle);
                 OwnedFile file = state.owned();
                 long end = offset + length;
                 long oldSize = file.size();
                 requireSpace(oldSize, zeroes, keepSize, offset, end);
-                files.extendIfLarge(call, state, keepSize ? 0 : end, headroom);
+                files.extendIfLarge(call, state, keepSize ? 0 : end, reservation);
                 if (zeroes && offset < oldSize) {
                     data.punch(inode, offset, Math.min(end, oldSize));
                 }
@@ -108,7 +108,7 @@ final class SpaceOperations {
                 }
                 files.checkStillOwned(state, file);
                 file.onWrite(keepSize ? 0 : end, clock.wallNs(), call.mustKillSuidGid());
-                headroom.use();
+                reservation.use();
             }
         }
         writeBacks.note(inode);

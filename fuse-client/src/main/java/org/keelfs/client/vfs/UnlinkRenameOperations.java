@@ -100,9 +100,9 @@ final class UnlinkRenameOperations {
         NamespaceOperations.checkLength(name);
         try (GrantWatch grants = writer.watchGrants()) {
             Attributes victim = find(call, parent, name);
-            try (Reservation headroom = quotas.unlink(call, victim)) {
+            try (Reservation reservation = quotas.unlink(call, victim)) {
                 remove(call, parent, name, directory, victim, grants);
-                headroom.use();
+                reservation.use();
             }
         }
         delegation.onRemoved(call);

@@ -153,7 +153,7 @@ public final class Vfs implements FileSystem {
         this.writers = new FileWriters(data, states, access, writer);
         VfsParts parts = parts(pins);
         this.accessTimes =
-                new AccessTimes(access, clock, options.accessRule(), handles, reader, writeBacks);
+                new AccessTimes(access, clock, options.atimePolicy(), handles, reader, writeBacks);
         this.locks = new LockOperations(fileLocks, writer);
         var freeSpace = new FreeSpace(data, meta::statfsAsync);
         this.attributes =

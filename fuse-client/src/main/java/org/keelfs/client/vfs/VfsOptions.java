@@ -1,6 +1,6 @@
 package org.keelfs.client.vfs;
 
-import org.keelfs.client.api.AccessRule;
+import org.keelfs.client.api.AtimePolicy;
 import org.keelfs.client.job.Jobs;
 
 /**
@@ -9,4 +9,4 @@ import org.keelfs.client.job.Jobs;
  * @param syncClose whether close(2) writes back a modified file
  * @param jobs identifies the job of each caller, and whether it is stopped
  */
-public record VfsOptions(AccessRule accessRule, boolean syncClose, Jobs jobs) {}
+public record VfsOptions(AtimePolicy atimePolicy, boolean syncClose, Jobs jobs) {}

@@ -71,9 +71,9 @@ final class XattrOperations {
         if (value.length > Xattrs.ENCRYPTED_VALUE_BYTES_MAX) {
             throw new FsException(Errno.E2BIG);
         }
-        try (Reservation headroom = quotas.xattr(call, inode, name, value)) {
+        try (Reservation reservation = quotas.xattr(call, inode, name, value)) {
             change(call, inode, new SetXattrCommand(inode, name, value, flags, killSgid));
-            headroom.use();
+            reservation.use();
         }
         if (states.ifPresent(inode) instanceof FileState state) {
             state.inKernel.onOutdated(); // An ACL also changes the mode.

@@ -60,8 +60,8 @@ final class Device implements AutoCloseable {
      * Reads one whole request to {@code offset}. Returns its length or the negative errno. Blocks.
      */
     int read(NativeBuffer into, int offset) {
-        int headroom = into.capacity() - offset;
-        long n = Libc.CALLS.read(fd(), into.address(offset, headroom), headroom);
+        int capacityLeft = into.capacity() - offset;
+        long n = Libc.CALLS.read(fd(), into.address(offset, capacityLeft), capacityLeft);
         return n >= 0 ? (int) n : -Libc.errno();
     }
 

@@ -27,10 +27,10 @@ final class DirectoryPacker implements DirectorySink {
     private final boolean mayKeepNames;
     private int at;
 
-    DirectoryPacker(ByteBuffer out, int start, int headroom, boolean plus, boolean mayKeepNames) {
+    DirectoryPacker(ByteBuffer out, int start, int bytesMax, boolean plus, boolean mayKeepNames) {
         this.out = out;
         this.start = start;
-        this.end = start + headroom;
+        this.end = start + bytesMax;
         this.plus = plus;
         this.mayKeepNames = mayKeepNames;
         this.at = start;

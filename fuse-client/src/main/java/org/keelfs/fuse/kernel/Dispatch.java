@@ -513,9 +513,9 @@ final class Dispatch {
     }
 
     private int readdir(Exchange x, Call call, boolean plus) {
-        int headroom = Math.min(x.intAt(ReadIn.BYTES), x.replyCapacity());
+        int bufferBytes = Math.min(x.intAt(ReadIn.BYTES), x.replyCapacity());
         var packer =
-                new DirectoryPacker(x.reply(), Exchange.BODY_AT, headroom, plus, mayKeepNames());
+                new DirectoryPacker(x.reply(), Exchange.BODY_AT, bufferBytes, plus, mayKeepNames());
         if (x.inode().equals(InodeId.ROOT) && x.longAt(ReadIn.OFFSET) == 0) {
             HiddenName.listForKernel(fs, call, x.intAt(ReadIn.FLAGS), packer);
         }
@@ -546,11 +546,11 @@ final class Dispatch {
 
     private int getxattr(Exchange x, Call call) {
         byte[] value = xattr(x, call, x.nameAt(Getxattr.SIZE));
-        int headroom = x.intAt(Getxattr.BYTES);
-        if (headroom == 0) {
+        int bufferBytes = x.intAt(Getxattr.BYTES);
+        if (bufferBytes == 0) {
             return xattrLength(x, value.length);
         }
-        if (value.length > Math.min(headroom, x.replyCapacity())) {
+        if (value.length > Math.min(bufferBytes, x.replyCapacity())) {
             throw new FsException(Errno.ERANGE, "the value does not fit");
         }
         x.reply().put(Exchange.BODY_AT, value);
@@ -571,11 +571,11 @@ final class Dispatch {
         for (Name name : names) {
             bytes += name.length() + 1;
         }
-        int headroom = x.intAt(Getxattr.BYTES);
-        if (headroom == 0) {
+        int bufferBytes = x.intAt(Getxattr.BYTES);
+        if (bufferBytes == 0) {
             return xattrLength(x, bytes);
         }
-        if (bytes > Math.min(headroom, x.replyCapacity())) {
+        if (bytes > Math.min(bufferBytes, x.replyCapacity())) {
             throw new FsException(Errno.ERANGE, "the names do not fit");
         }
         int at = Exchange.BODY_AT;

@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 import org.keelfs.base.Clock;
-import org.keelfs.client.api.AccessRule;
+import org.keelfs.client.api.AtimePolicy;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.data.FileData;
@@ -60,7 +60,7 @@ final class OneMount implements AutoCloseable {
                         cache,
                         data,
                         Clock.SYSTEM,
-                        new VfsOptions(AccessRule.ALL, false, Jobs.none()),
+                        new VfsOptions(AtimePolicy.ALL, false, Jobs.none()),
                         server.threads,
                         kernel);
     }

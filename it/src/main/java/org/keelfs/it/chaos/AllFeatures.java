@@ -108,10 +108,10 @@ final class AllFeatures implements AutoCloseable {
         mount(bob, 2);
     }
 
-    private void mount(ChaosCommands userRow, int number) throws IOException {
+    private void mount(ChaosCommands asUser, int number) throws IOException {
         Path point = Files.createDirectory(diary.mount(number));
         start(
-                userRow,
+                asUser,
                 PRIVATE + number,
                 List.of("mount", PRIVATE, point.toString()),
                 () -> cluster.mounted().contains(point));

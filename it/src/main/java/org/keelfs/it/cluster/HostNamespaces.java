@@ -33,15 +33,15 @@ public final class HostNamespaces implements AutoCloseable {
 
     /** Makes the hosts, with all links up. */
     public static HostNamespaces make(int count) throws IOException {
-        HostNamespaces headroom = new HostNamespaces(FarNetwork.reserve(PREFIX), count);
-        Runtime.getRuntime().addShutdownHook(headroom.atExit);
+        HostNamespaces made = new HostNamespaces(FarNetwork.reserve(PREFIX), count);
+        Runtime.getRuntime().addShutdownHook(made.atExit);
         try {
-            headroom.connect();
+            made.connect();
         } catch (Throwable e) {
-            headroom.close();
+            made.close();
             throw e;
         }
-        return headroom;
+        return made;
     }
 
     private void connect() {

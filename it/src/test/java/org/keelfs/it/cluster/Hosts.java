@@ -22,12 +22,12 @@ final class Hosts {
     private final List<Process> running = new ArrayList<>();
     private final Path directory;
     private final Cluster settings;
-    private final HostNamespaces headroom;
+    private final HostNamespaces namespaces;
 
     Hosts(Path directory, int count) throws IOException {
         this.directory = directory;
         settings = Cluster.builder().prepare(directory.resolve("settings"));
-        headroom = HostNamespaces.make(count);
+        namespaces = HostNamespaces.make(count);
     }
 
     /** The servers and mounts end in order, and then the network. */
@@ -35,7 +35,7 @@ final class Hosts {
         for (Process process : List.copyOf(running).reversed()) {
             stop(process);
         }
-        headroom.close();
+        namespaces.close();
     }
 
     void stop(Process process) throws InterruptedException {
@@ -49,7 +49,7 @@ final class Hosts {
 
     /** The host burns: its processes die at once, its address is silent, and its files are gone. */
     void destroy(int host, Process process) throws IOException, InterruptedException {
-        headroom.setCutOff(host, true);
+        namespaces.setCutOff(host, true);
         running.remove(process);
         List<ProcessHandle> servers = process.descendants().toList();
         process.destroyForcibly().waitFor();
@@ -62,7 +62,7 @@ final class Hosts {
     }
 
     private List<String> command(int host, String... arguments) {
-        var command = new ArrayList<>(headroom.enter(host));
+        var command = new ArrayList<>(namespaces.enter(host));
         command.add(Path.of(System.getProperty("keelfs.root"), "scripts/keelfs").toString());
         command.addAll(List.of(arguments));
         return command;
@@ -98,18 +98,18 @@ final class Hosts {
                 as() { XDG_CONFIG_HOME='%s'/$1 "$KEELFS" "${@:2}"; }
                 """
                         .formatted(command(host).getLast(), home(host), directory);
-        var command = new ArrayList<>(headroom.enter(host));
+        var command = new ArrayList<>(namespaces.enter(host));
         command.addAll(List.of("bash", "-c", functions + script));
         return Shell.run(directory, settings.environment(), command, SETUP);
     }
 
     /** Lets this process reach the hosts. */
     void connectOutside() {
-        headroom.connectOutside();
+        namespaces.connectOutside();
     }
 
     String addressOf(int host) {
-        return headroom.addressOf(host);
+        return namespaces.addressOf(host);
     }
 
     Process start(int host, String... arguments) throws IOException {

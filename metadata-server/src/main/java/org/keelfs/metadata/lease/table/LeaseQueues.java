@@ -205,8 +205,8 @@ final class LeaseQueues {
                 && inode.ownLeaseSuffices(session, kindOf(mode))) {
             return own;
         }
-        boolean headroom = session.leases.size() < config.leasesPerSessionMax();
-        return headroom && isFree(inode, session, kindOf(mode)) ? hold(session, id, mode) : null;
+        boolean hasSlot = session.leases.size() < config.leasesPerSessionMax();
+        return hasSlot && isFree(inode, session, kindOf(mode)) ? hold(session, id, mode) : null;
     }
 
     /**
