@@ -2,7 +2,7 @@
 // Shows users, groups, roles, hosts and certificates, and sends the orders about them. No password is typed here.
 
 const $ = (id) => document.getElementById(id);
-const LOSS = 'Mounts that lose a right also lose their unsent changes.';
+const LOSS = 'Mounts that lose a permission also lose their unsynced changes.';
 
 /** Makes an element. Texts stay texts, whatever they contain. */
 function make(tag, ...children) {

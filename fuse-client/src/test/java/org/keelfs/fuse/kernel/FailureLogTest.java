@@ -30,9 +30,9 @@ class FailureLogTest {
         fails("FSYNC", Errno.EIO, "no lease");
         assertEquals(
                 List.of(
-                        "READ answered EIO: no node",
-                        "FSYNC answered EIO: no majority (and 2 more before)",
-                        "FSYNC answered EIO: no lease"),
+                        "READ returned EIO: no node",
+                        "FSYNC returned EIO: no majority (and 2 more before)",
+                        "FSYNC returned EIO: no lease"),
                 lines);
     }
 }

@@ -1,15 +1,13 @@
 package org.keelfs.it.arch;
 
-import java.util.Collections;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -95,8 +93,13 @@ final class DocumentTest {
     void eachCitedSectionExistsOnceAndIsInTheOverview() throws IOException {
         String overview = FILES.getOrDefault(OVERVIEW, "");
         List<String> titles = titlesOfTheDesign();
-        eachMatch(SECTION, _ -> true, (_, title) -> Collections.frequency(titles, title) == 1
-                && (overview.contains("# " + title + "\n") || overview.contains("[" + title + "](design/")));
+        eachMatch(
+                SECTION,
+                _ -> true,
+                (_, title) ->
+                        Collections.frequency(titles, title) == 1
+                                && (overview.contains("# " + title + "\n")
+                                        || overview.contains("[" + title + "](design/")));
     }
 
     @Test
@@ -142,8 +145,6 @@ final class DocumentTest {
                         .toList());
     }
 
-
-
     @Test
     void theGuideForContributorsNamesTypesThatExist() {
         eachMatch(QUOTED_TYPE, "docs/CONTRIBUTING.md"::equals, (_, type) -> typeExists(type));
@@ -169,8 +170,6 @@ final class DocumentTest {
                                         && file.getValue()
                                                 .contains("void " + classAndMethod[1] + "("));
     }
-
-
 
     @Test
     void decisionsThatAreCitedExist() {
