@@ -248,6 +248,8 @@ final class PackageTest {
             for i in 1 2 3; do echo "hostname: host$i" >>/etc/keelfs/node$i.yaml; done
             systemctl restart keelfs-node@{1,2,3}
             keelfs status --wait-nodes 3 --heard --timeout 60
+            # Release 0.2.0 has no such command, and believes the nodes.
+            for i in 1 2 3; do keelfs node accept --id $i || [ $? = 2 ]; done
             mount -t keelfs main /data
             systemctl start keelfs-mount@srv
             chmod 777 /data
