@@ -19,7 +19,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class BootWaits {
     private static final Logger LOG = LoggerFactory.getLogger(BootWaits.class);
-    private static final long LOOKUP_AFTER_CHANGE_NS = 500_000_000;
+    private static final long POLL_INTERVAL_NS = 500_000_000;
 
     private BootWaits() {}
 
@@ -80,7 +80,7 @@ public final class BootWaits {
         LOG.warn("Waiting, because {}", first);
         do {
             meanwhile.run();
-            LockSupport.parkNanos(LOOKUP_AFTER_CHANGE_NS);
+            LockSupport.parkNanos(POLL_INTERVAL_NS);
         } while (problem.get() != null);
         LOG.info("The wait is over");
     }

@@ -12,7 +12,7 @@ import java.util.concurrent.locks.LockSupport;
  * memory (decision 0122).
  */
 public final class OldGeneration {
-    private static final long LOOKUP_AFTER_CHANGE_NS = 1_000_000_000;
+    private static final long POLL_INTERVAL_NS = 1_000_000_000;
 
     private OldGeneration() {}
 
@@ -25,7 +25,7 @@ public final class OldGeneration {
     public static void watch(long growthMib, int growthPercent) {
         long liveBytes = 0;
         while (true) {
-            LockSupport.parkNanos(LOOKUP_AFTER_CHANGE_NS);
+            LockSupport.parkNanos(POLL_INTERVAL_NS);
             long usedBytes = usedBytes();
             if (usedBytes
                     > liveBytes + Math.max(growthMib << 20, liveBytes * growthPercent / 100)) {

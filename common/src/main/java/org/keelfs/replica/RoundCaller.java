@@ -26,7 +26,7 @@ import org.keelfs.replica.PeerFrames.PeerAnswer;
  */
 final class RoundCaller<O> implements RoundEffects<O> {
     /** Polling interval for a round that waits for a slow link. */
-    private static final long LOOKUP_AFTER_CHANGE_NS = 250_000_000;
+    private static final long POLL_INTERVAL_NS = 250_000_000;
 
     /** Longest wait for a permit, because applications may be waiting for the round. */
     private static final long PERMIT_MS = 2_000;
@@ -89,7 +89,7 @@ final class RoundCaller<O> implements RoundEffects<O> {
                                 || permits.mayKeep(permit),
                         Errno.EAGAIN,
                         "too many seals are slow");
-                Arrived next = next(inFlight.dueNs(round) + (paused ? LOOKUP_AFTER_CHANGE_NS : 0));
+                Arrived next = next(inFlight.dueNs(round) + (paused ? POLL_INTERVAL_NS : 0));
                 paused =
                         next == null
                                 && !inFlight.tick(

@@ -22,7 +22,7 @@ public record SystemCall(String registers) {
     /** A thread that has sent a request goes to sleep within this time, even on a busy host. */
     private static final long ASLEEP_NS = 1_000_000_000;
 
-    private static final long LOOKUP_AFTER_CHANGE_NS = 100_000;
+    private static final long POLL_INTERVAL_NS = 100_000;
 
     private static final int FIELDS = 9;
     private static final int STACK_POINTER_FIELD = 7;
@@ -82,7 +82,7 @@ public record SystemCall(String registers) {
                 if (System.nanoTime() - beganNs > ASLEEP_NS) {
                     return UNKNOWN;
                 }
-                LockSupport.parkNanos(LOOKUP_AFTER_CHANGE_NS);
+                LockSupport.parkNanos(POLL_INTERVAL_NS);
                 state = Files.readString(file);
             }
             return new SystemCall(state.strip());

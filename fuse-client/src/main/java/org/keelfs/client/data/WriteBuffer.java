@@ -26,7 +26,7 @@ final class WriteBuffer {
     private static final int AHEAD_SECTORS = 64;
 
     /** A writer that waits for buffer space checks at this interval whether the nodes are full. */
-    private static final long LOOKUP_AFTER_CHANGE_NS = 250_000_000;
+    private static final long POLL_INTERVAL_NS = 250_000_000;
 
     /**
      * How many runs of 1 MiB a streaming writer may be ahead of the nodes, unless their window is
@@ -241,7 +241,7 @@ final class WriteBuffer {
                     break;
                 }
                 if (dirtyPermits.tryAcquire(
-                        sectors, Math.min(leftNs, LOOKUP_AFTER_CHANGE_NS), TimeUnit.NANOSECONDS)) {
+                        sectors, Math.min(leftNs, POLL_INTERVAL_NS), TimeUnit.NANOSECONDS)) {
                     return true;
                 }
             }

@@ -36,7 +36,7 @@ public final class Leases {
      * has begun to block the recall, in which case the signal at the end of the recall would never
      * come.
      */
-    private static final long LOOKUP_AFTER_CHANGE_NS = 20_000_000;
+    private static final long POLL_INTERVAL_NS = 20_000_000;
 
     final LeaseEntries entries = new LeaseEntries();
     final TimeSlices slices = new TimeSlices();
@@ -234,7 +234,7 @@ public final class Leases {
                 if (entry.acquiring
                         || entry.holder.isReturning()
                         || entry.holder.isGrantPending()) {
-                    entry.awaitChange(deadlines.leftNs(deadlineNs), LOOKUP_AFTER_CHANGE_NS, inode);
+                    entry.awaitChange(deadlines.leftNs(deadlineNs), POLL_INTERVAL_NS, inode);
                     continue;
                 }
                 entry.acquiring = true;

@@ -70,7 +70,7 @@ public final class NamespaceWriter {
     private static final Logger LOG = LoggerFactory.getLogger(NamespaceWriter.class);
 
     /** Longest time until the sender notices that a command is old enough. */
-    private static final long LOOKUP_AFTER_CHANGE_NS = 50_000_000;
+    private static final long POLL_INTERVAL_NS = 50_000_000;
 
     /** Longest time until a waiting application notices that the server refuses this mount. */
     private static final long ADMISSION_NS = 1_000_000_000;
@@ -596,7 +596,7 @@ public final class NamespaceWriter {
                 if (batch != null) {
                     return new Next(session.id(), batch);
                 }
-                TimeUnit.NANOSECONDS.timedWait(this, LOOKUP_AFTER_CHANGE_NS);
+                TimeUnit.NANOSECONDS.timedWait(this, POLL_INTERVAL_NS);
             }
             return null;
         } catch (InterruptedException e) {

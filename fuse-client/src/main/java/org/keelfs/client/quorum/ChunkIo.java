@@ -138,7 +138,7 @@ public final class ChunkIo implements AutoCloseable {
      */
     private static final long LAST_ANSWERS_NS = 5_000_000;
 
-    private static final long LOOKUP_AFTER_CHANGE_NS = 50_000;
+    private static final long POLL_INTERVAL_NS = 50_000;
 
     private final ScheduledFuture<?> sweeping;
     private final ScheduledFuture<?> shedding;
@@ -589,7 +589,7 @@ public final class ChunkIo implements AutoCloseable {
         long untilNs = System.nanoTime() + LAST_ANSWERS_NS;
         for (OpenChunk chunk : open(chunks(inode, 0, Long.MAX_VALUE))) {
             while (chunk.awaitsAnswer() && System.nanoTime() - untilNs < 0) {
-                LockSupport.parkNanos(LOOKUP_AFTER_CHANGE_NS);
+                LockSupport.parkNanos(POLL_INTERVAL_NS);
             }
             synchronized (chunk) {
                 WholeChunk given = chunk.session().handOver();

@@ -33,7 +33,7 @@ public final class MissedWrites {
     /** Closed connections fail their calls at once. This bounds the wait on a busy host. */
     private static final long SETTLE_NS = TimeUnit.SECONDS.toNanos(1);
 
-    private static final long LOOKUP_AFTER_CHANGE_NS = TimeUnit.MILLISECONDS.toNanos(1);
+    private static final long POLL_INTERVAL_NS = TimeUnit.MILLISECONDS.toNanos(1);
 
     /**
      * A node whose last request got no reply.
@@ -143,7 +143,7 @@ public final class MissedWrites {
     public void awaitSettled() {
         long untilNs = System.nanoTime() + SETTLE_NS;
         while (writesInFlight.get() > 0 && System.nanoTime() - untilNs < 0) {
-            LockSupport.parkNanos(LOOKUP_AFTER_CHANGE_NS);
+            LockSupport.parkNanos(POLL_INTERVAL_NS);
         }
     }
 }

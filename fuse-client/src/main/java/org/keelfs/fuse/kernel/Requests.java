@@ -36,7 +36,7 @@ final class Requests {
     private static final int EARLY_MAX = 256;
 
     /** Interval between checks of /proc for a request that has received no signal. */
-    private static final long LOOKUP_AFTER_CHANGE_NS = 500_000_000;
+    private static final long POLL_INTERVAL_NS = 500_000_000;
 
     /**
      * A killed process gets its reply after this time, even if the call is blocked where no
@@ -150,7 +150,7 @@ final class Requests {
          * interrupt.
          */
         private boolean isOrphaned(long nowNs) {
-            if (pid == 0 || nowNs - lookedNs < LOOKUP_AFTER_CHANGE_NS) {
+            if (pid == 0 || nowNs - lookedNs < POLL_INTERVAL_NS) {
                 return false;
             }
             lookedNs = nowNs;
