@@ -25,6 +25,9 @@ public final class ServerHost implements ClusterMember {
         AutoCloseable launch(Consumer<Throwable> onFatal) throws IOException;
     }
 
+    /** Part of the message with which the cluster refuses a store that it has removed. */
+    public static final String REMOVED = "which was removed: move the directory away";
+
     private final VirtualHost host;
     private final Journal journal;
     private final Launcher launcher;
@@ -38,6 +41,9 @@ public final class ServerHost implements ClusterMember {
     private boolean diskWasFull;
 
     private boolean diskIsFull;
+
+    /** The cluster has removed this store, so it stays down. */
+    private boolean isRemoved;
 
     private ServerHost(VirtualHost host, Journal journal, Launcher launcher) {
         this.host = host;
@@ -83,7 +89,7 @@ public final class ServerHost implements ClusterMember {
 
     @Override
     public void start() {
-        if (!isRunning()) {
+        if (!isRunning() && !isRemoved) {
             VirtualProcess started = host.startProcess();
             process = started;
             diskWasFull = diskIsFull;
@@ -92,6 +98,13 @@ public final class ServerHost implements ClusterMember {
     }
 
     private void onFatal(VirtualProcess failed, Throwable failure) {
+        if (String.valueOf(failure.getMessage()).contains(REMOVED)) {
+            // The refusal is also logged as an error, which fails the run unless it is expected.
+            journal.add(host + " exits: " + failure);
+            isRemoved = true;
+            SeededScheduler.active().after(0, failed::kill);
+            return;
+        }
         if (!diskWasFull) {
             journal.fail(host + " gives up", failure);
             return;
@@ -113,6 +126,9 @@ public final class ServerHost implements ClusterMember {
 
     /** Shuts the server down cleanly, as SIGTERM does. */
     public void stop() {
+        if (isRemoved) {
+            return;
+        }
         process()
                 .call(
                         () -> {

@@ -341,6 +341,9 @@ public final class Administrator {
         List<MatchResult> stores = LISTED_STORE.matcher(list.output()).results().toList();
         if (stores.size() == cluster.nodes().size() && stores.size() < STORES_MAX) {
             MatchResult newest = stores.getLast();
+            // A store that is down for long is removed if a newer one has its name, and is refused
+            // when it returns.
+            cluster.expectError(ServerHost.REMOVED);
             cluster.addLyingStore(newest.group(2), Integer.parseInt(newest.group(1))).start();
             VirtualTime.sleep(VirtualTime.between(random, S, 30 * S));
         }
