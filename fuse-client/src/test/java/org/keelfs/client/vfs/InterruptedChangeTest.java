@@ -12,6 +12,7 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -65,7 +66,7 @@ class InterruptedChangeTest {
         volatile boolean isBusy;
         volatile boolean fails;
         volatile boolean hasFailed;
-        volatile boolean hasLost;
+        final AtomicInteger lost = new AtomicInteger();
         volatile Runnable late = () -> {};
         volatile LookupReply found = LookupReply.getDefaultInstance();
 
@@ -91,7 +92,7 @@ class InterruptedChangeTest {
                         () ->
                                 server.call(method, body, payload, timeoutMs)
                                         .thenAccept(answer::complete);
-                hasLost = true;
+                lost.incrementAndGet();
                 return answer;
             }
             return server.call(method, body, payload, timeoutMs);
@@ -105,6 +106,11 @@ class InterruptedChangeTest {
 
     /** Kills a program in its call, of which the server never hears. */
     private void kill(Runnable call) throws InterruptedException {
+        kill(call, 1);
+    }
+
+    /** Like {@link #kill(Runnable)}, but the server stays silent for this many attempts. */
+    private void kill(Runnable call, int attempts) throws InterruptedException {
         pausing.pauses = true;
         Thread program =
                 Thread.ofVirtual()
@@ -116,9 +122,10 @@ class InterruptedChangeTest {
                                         // The program is gone.
                                     }
                                 });
-        await().until(() -> pausing.hasLost);
+        await().until(() -> pausing.lost.get() > 0);
         program.interrupt();
         program.join();
+        await().until(() -> pausing.lost.get() >= attempts);
         pausing.pauses = false;
     }
 
@@ -156,7 +163,8 @@ class InterruptedChangeTest {
                                         .setMode(MetadataProto.LeaseMode.WRITE)
                                         .setGeneration(1_000))
                         .build();
-        kill(() -> vfs.unlink(CALL, directory, NAME));
+        // The second attempt asks for the outcome. Its reply would end the uncertainty too early.
+        kill(() -> vfs.unlink(CALL, directory, NAME), 2);
         vfs.lookup(CALL, directory, NAME);
         pausing.found = LookupReply.newBuilder().setErrno(Errno.ENOENT.number()).build();
         vfs.lookup(CALL, directory, NAME);
@@ -230,7 +238,7 @@ class InterruptedChangeTest {
                                 () ->
                                         ScopedValue.where(Call.EARLY_ANSWER, answer::complete)
                                                 .run(open));
-        await().until(() -> pausing.hasLost);
+        await().until(() -> pausing.lost.get() > 0);
         program.interrupt();
         assertEquals(Errno.EINTR, answer.join());
 
@@ -335,7 +343,7 @@ class InterruptedChangeTest {
                                 () ->
                                         ScopedValue.where(Call.EARLY_ANSWER, answer::complete)
                                                 .run(() -> vfs.setAttributes(CALL, file, toZero)));
-        await().until(() -> pausing.hasLost);
+        await().until(() -> pausing.lost.get() > 0);
         long handle = made.opened().handle();
         var e = assertThrows(FsException.class, () -> vfs.flush(CALL, file, handle, 0));
         assertEquals(Errno.EIO, e.errno());
