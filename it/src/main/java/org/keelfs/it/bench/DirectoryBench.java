@@ -26,8 +26,8 @@ import java.util.stream.Stream;
  * <p>Every workload runs on each directory in turn, round after round, so that noise of the host
  * affects all of them. The table has medians and their ratio to the first directory. Higher is
  * better; "wrong" stands for old bytes, lost lines or an error. "Cold" is the first round of the
- * warm-up. A directory with the label "old" adds a column that compares the first directory with
- * it, round by round.
+ * warm-up. Each directory whose label starts with "old" adds a column that compares the first
+ * directory with it, round by round.
  */
 public final class DirectoryBench {
     private static final String OLD = "old";
@@ -97,14 +97,17 @@ public final class DirectoryBench {
         }
     }
 
-    private static String head(List<String> labels) {
+    static String head(List<String> labels) {
         var head = new StringBuilder(String.format("%-36s %-7s", "workload", "unit"));
         labels.forEach(label -> head.append(String.format(" %18s", label)));
         head.append(String.format(" %14s", labels.getFirst() + ", cold"));
-        return head + (labels.contains(OLD) ? "  " + labels.getFirst() + "/" + OLD : "");
+        for (String old : oldLabels(labels)) {
+            head.append(String.format("  %-22s", labels.getFirst() + "/" + old));
+        }
+        return head.toString().stripTrailing();
     }
 
-    private static String row(BenchLine line, List<String> labels, BenchRounds rounds) {
+    static String row(BenchLine line, List<String> labels, BenchRounds rounds) {
         var row = new StringBuilder(String.format("%-36s %-7s", line.title(), line.unit()));
         Collection<Double> medians = rounds.medians().values();
         double first = medians.iterator().next();
@@ -117,7 +120,14 @@ public final class DirectoryBench {
         }
         Double cold = rounds.cold().get(labels.getFirst());
         row.append(String.format(" %14s", cold == null ? "-" : figure(cold)));
-        return row + (labels.contains(OLD) ? "  " + rounds.ratio(labels.getFirst(), OLD) : "");
+        for (String old : oldLabels(labels)) {
+            row.append(String.format("  %-22s", rounds.ratio(labels.getFirst(), old)));
+        }
+        return row.toString().stripTrailing();
+    }
+
+    private static List<String> oldLabels(List<String> labels) {
+        return labels.stream().filter(label -> label.startsWith(OLD)).toList();
     }
 
     static String figure(double rate) {

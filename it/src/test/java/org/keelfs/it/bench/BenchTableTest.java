@@ -61,6 +61,17 @@ class BenchTableTest {
     }
 
     @Test
+    void eachOtherCheckoutGetsAColumnOfRatios() {
+        var labels = List.of("keelfs", "old", "old2");
+        var line = line(12, 4, 6);
+        var rounds = BenchRounds.measure(line, targets("keelfs", "old", "old2"), Duration.ZERO, 1);
+        String head = DirectoryBench.head(labels).replaceAll(" +", " ");
+        String row = DirectoryBench.row(line, labels, rounds).replaceAll(" +", " ");
+        assertTrue(head.endsWith(" keelfs/old keelfs/old2"), head);
+        assertTrue(row.endsWith(" 3.00 (3.00 to 3.00) 2.00 (2.00 to 2.00)"), row);
+    }
+
+    @Test
     void oneWrongRoundSpoilsTheRatio() {
         var rounds =
                 BenchRounds.measure(
