@@ -19,13 +19,11 @@ import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.DoubleAdder;
 import java.util.function.Predicate;
@@ -145,7 +143,6 @@ final class BenchJobs {
                         "MiB/s",
                         (a, _) -> stream(a.resolve("large"), largeMib)),
                 new BenchJob("sqlite", "", "WAL, synchronous=full", "tx/s", (a, _) -> sqlite(a)),
-                new BenchJob("maildir", "", "A and B deliver", "files/s", this::maildir),
                 new BenchJob(
                         "imports", "untar", "Python starts at B", "1/min", (_, b) -> imports(b)),
                 new BenchJob(
@@ -215,8 +212,6 @@ final class BenchJobs {
                 new BenchJob("watched", "", "save, B runs ls -l", "MiB/s", BenchJobs::watched),
                 new BenchJob("followed", "", "B follows a log", "lines/s", this::followed),
                 new BenchJob("halves", "", "A and B write one file", "MiB/s", BenchJobs::halves),
-                new BenchJob("both_read", "save", "A and B, O_RDWR", "IOPS", this::bothRead),
-                new BenchJob("handoff", "", "A writes, B reads", "files/s", this::handoff),
                 new BenchJob(
                         "remove",
                         "untar",
@@ -346,25 +341,6 @@ final class BenchJobs {
         return result;
     }
 
-    private double maildir(Path a, Path b) throws IOException {
-        Files.createDirectory(a.resolve("tmp"));
-        Files.createDirectory(a.resolve("new"));
-        var sum = new DoubleAdder();
-        parallel(
-                8,
-                8,
-                thread -> sum.add(repeat(i -> deliver(thread % 2 == 0 ? a : b, thread + "." + i))));
-        return sum.sum();
-    }
-
-    private static void deliver(Path top, String name) throws IOException {
-        put(top.resolve("tmp/" + name), bytes(0, SMALL_BYTES), 1, true);
-        Files.move(
-                top.resolve("tmp/" + name),
-                top.resolve("new/" + name),
-                StandardCopyOption.ATOMIC_MOVE);
-    }
-
     private String fio(Path directory, String options) throws IOException {
         return shell(
                 directory,
@@ -488,37 +464,5 @@ final class BenchJobs {
             }
             file.force(true);
         }
-    }
-
-    private double bothRead(Path a, Path b) {
-        var sum = new DoubleAdder();
-        parallel(2, 2, host -> sum.add(readAtRandom((host == 0 ? a : b).resolve("large"))));
-        return sum.sum();
-    }
-
-    private double readAtRandom(Path path) throws IOException {
-        ByteBuffer page = ByteBuffer.allocateDirect(PAGE);
-        long pages = (long) largeMib * MIB / PAGE;
-        try (var file = openReadWrite(path)) {
-            return repeat(
-                    _ ->
-                            require(
-                                    file.read(
-                                                    page.clear(),
-                                                    ThreadLocalRandom.current().nextLong(pages)
-                                                            * PAGE)
-                                            == PAGE,
-                                    path));
-        }
-    }
-
-    private double handoff(Path a, Path b) throws IOException {
-        Files.createDirectory(a.resolve("q"));
-        return repeat(
-                i -> {
-                    ByteBuffer contents = bytes(i % (MIB - SMALL_BYTES), SMALL_BYTES);
-                    put(a.resolve("q/" + i), contents, 1, false);
-                    requireContents(b.resolve("q/" + i), contents);
-                });
     }
 }

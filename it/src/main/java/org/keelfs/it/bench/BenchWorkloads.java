@@ -109,11 +109,7 @@ final class BenchWorkloads {
                 shared(
                         "concurrent-append",
                         "shared append, concurrent",
-                        files -> files.appendAtOnce(deadlineNs())),
-                shared(
-                        "concurrent-create",
-                        "shared directory, concurrent create",
-                        SharedFiles::create));
+                        files -> files.appendAtOnce(deadlineNs())));
     }
 
     private static BenchLine line(String name, String title, String unit, Workload workload) {

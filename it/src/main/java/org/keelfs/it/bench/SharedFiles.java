@@ -29,7 +29,6 @@ final class SharedFiles {
     private static final int BYTES = 4096;
     private static final int APPENDS = 200;
     private static final int LINES = 5_000;
-    private static final int CREATES = 500;
     private static final int LARGE_MIB = 128;
 
     private final Path here;
@@ -191,30 +190,6 @@ final class SharedFiles {
 
     private static FileChannel appending(Path file) throws IOException {
         return FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.APPEND);
-    }
-
-    /** Both mounts make files in one directory at the same time. */
-    double create() throws IOException {
-        Path directory = Files.createTempDirectory(Files.createDirectories(here), "both");
-        Path same = there.resolve(directory.getFileName());
-        long start = System.nanoTime();
-        var other = CompletableFuture.runAsync(() -> create(same, "b"));
-        create(directory, "a");
-        other.join();
-        double rate = rate(2 * CREATES, start, true);
-        try (var names = Files.list(same)) {
-            return names.count() == 2 * CREATES ? rate : Double.NaN;
-        }
-    }
-
-    private static void create(Path directory, String prefix) {
-        try {
-            for (int i = 0; i < CREATES; i++) {
-                Files.createFile(directory.resolve(prefix + i));
-            }
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
     }
 
     private static double rate(int count, long sinceNs, boolean right) {
