@@ -25,8 +25,16 @@ mounts_ns="$ns-mounts"
 [ -z "${BENCH_LOOPBACK:-}" ] || mounts_ns="$ns"
 at_mounts() { ns="$mounts_ns" "$@"; }
 
-# make_ns: makes both namespaces, with a link of 1 Gbit/s and a round trip of 1 ms between them.
+# scripts/bench --sharing sets BENCH_HOSTS, the number of mounts. Each of them then has a namespace of its own.
+mapfile -t mount_numbers < <(seq "${BENCH_HOSTS:-2}")
+
+# at_mount NUMBER COMMAND...: runs a command with $ns set to the namespace of this mount.
+at_mount() { ns="$mounts_ns${BENCH_HOSTS:+$1}" "${@:2}"; }
+
+# make_ns: makes the namespaces. Two mounts share one link of 1 Gbit/s with a round trip of 1 ms.
+# With BENCH_HOSTS, each mount has its own link of 100 Mbit/s with a round trip of BENCH_RTT_MS.
 make_ns() {
+    local i
     ensure_packages ip=iproute2 nsenter=util-linux gcc=gcc
     ip netns add "$ns"
     in_ns ip link set lo up
@@ -34,20 +42,37 @@ make_ns() {
         in_ns ip address add "$address/32" dev lo
         return
     fi
-    ip netns add "$mounts_ns"
-    at_mounts in_ns ip link set lo up
     gcc -O2 -o "$dir/delay-line" "$KEELFS_ROOT/scripts/peers/delay-line.c"
-    in_ns nice -n -20 setsid -f "$dir/delay-line" servers mounts 500 >"$dir/delay-line.log" 2>&1
-    await in_ns ip link set mounts netns "$mounts_ns"
-    shape servers "$address"
-    at_mounts shape mounts 10.77.0.2
+    if [ -z "${BENCH_HOSTS:-}" ]; then
+        make_link 1 500 rate 1gbit burst 512k latency 50ms
+        return
+    fi
+    for i in "${mount_numbers[@]}"; do
+        make_link "$i" $((${BENCH_RTT_MS:?} * 500)) rate 100mbit burst 256k latency 100ms
+    done
 }
 
-# shape DEVICE ADDRESS: large packets keep the CPU time of the delay low.
+# make_link NUMBER DELAY_US TBF_OPTION...: makes the namespace of a mount, and connects it to the servers.
+make_link() {
+    local far="10.77.0.$(($1 + 1))" far_ns="$mounts_ns${BENCH_HOSTS:+$1}"
+    ip netns add "$far_ns"
+    at_mount "$1" in_ns ip link set lo up
+    in_ns nice -n -20 setsid -f "$dir/delay-line" "servers$1" "mounts$1" "$2" >>"$dir/delay-line.log" 2>&1
+    await in_ns ip link set "mounts$1" netns "$far_ns"
+    if [ -z "${BENCH_HOSTS:-}" ]; then
+        in_ns ip address add "$address/24" dev "servers$1"
+    else
+        in_ns ip address add "$address" peer "$far" dev "servers$1"
+    fi
+    at_mount "$1" in_ns ip address add "$far/24" dev "mounts$1"
+    shape "servers$1" "${@:3}"
+    at_mount "$1" shape "mounts$1" "${@:3}"
+}
+
+# shape DEVICE TBF_OPTION...: large packets keep the CPU time of the delay low.
 shape() {
-    in_ns ip address add "$2/24" dev "$1"
     in_ns ip link set "$1" up mtu 65000
-    in_ns tc qdisc add dev "$1" root tbf rate 1gbit burst 512k latency 50ms
+    in_ns tc qdisc add dev "$1" root tbf "${@:2}"
 }
 
 # await COMMAND...: until it succeeds.
@@ -73,21 +98,20 @@ unmount() {
     done
 }
 
-# down: unmounts, ends the processes of the namespace, and removes it with all files.
+# down: unmounts, ends the processes of the namespaces, and removes them with all files.
 down() {
-    local i pids signal=TERM
-    unmount "$dir"/{mnt,lower}{1,2}
+    local i name pids signal=TERM spaces=("$ns" "$ns-mounts"{,{1..9}})
+    unmount "$dir"/mnt{1..9} "$dir"/lower{1,2}
     for ((i = 0; i < 50; i++)); do
-        pids="$(ip netns pids "$ns" 2>/dev/null || true; ip netns pids "$ns-mounts" 2>/dev/null || true)"
+        pids="$(for name in "${spaces[@]}"; do ip netns pids "$name" 2>/dev/null || true; done)"
         [ -n "$pids" ] || break
         [ "$i" -lt 30 ] || signal=KILL
         # shellcheck disable=SC2086  # several numbers
         kill "-$signal" $pids 2>/dev/null || true
         sleep 0.2
     done
-    ip netns delete "$ns" 2>/dev/null || true
-    ip netns delete "$ns-mounts" 2>/dev/null || true
+    for name in "${spaces[@]}"; do ip netns delete "$name" 2>/dev/null || true; done
     # An interrupted start may have mounted meanwhile. GlusterFS also has a mount on DIR itself.
-    unmount "$dir"/{mnt,lower}{1,2} "$dir"
+    unmount "$dir"/mnt{1..9} "$dir"/lower{1,2} "$dir"
     rm -rf --one-file-system -- "$dir"
 }

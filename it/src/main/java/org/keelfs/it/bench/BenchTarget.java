@@ -9,19 +9,29 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * A directory that {@link DirectoryBench} measures.
+ * A directory that {@link DirectoryBench} or {@link SharingBench} measures.
  *
  * @param label the name of the column
- * @param there the same directory in another mount, or {@code here} if there is only one mount
+ * @param mounts the path of the directory in each mount
  * @param pids the directory with the pid files of a Keelfs cluster
  */
-record BenchTarget(String label, Path here, Path there, Optional<Path> pids) {
+record BenchTarget(String label, List<Path> mounts, Optional<Path> pids) {
     /** Makes a new directory in the file system that {@code DIR[,SAME[,PIDS]]} describes. */
     static BenchTarget create(String label, String description) throws IOException {
         List<Path> paths = Stream.of(description.split(",", 3)).map(Path::of).toList();
         Path here = Files.createTempDirectory(paths.getFirst(), "bench-");
         Path there = paths.get(paths.size() > 1 ? 1 : 0).resolve(here.getFileName());
-        return new BenchTarget(label, here, there, paths.stream().skip(2).findFirst());
+        return new BenchTarget(label, List.of(here, there), paths.stream().skip(2).findFirst());
+    }
+
+    /** The directory in the first mount. */
+    Path here() {
+        return mounts.getFirst();
+    }
+
+    /** The same directory in another mount, or {@link #here} if there is only one mount. */
+    Path there() {
+        return mounts.getLast();
     }
 
     /** The process ids of the cluster whose names match a glob, such as "node*". */

@@ -1,6 +1,7 @@
 package org.keelfs.it.bench;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
@@ -10,6 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletionException;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -23,10 +25,7 @@ class BenchTableTest {
 
     private static List<BenchTarget> targets(String... labels) {
         return Stream.of(labels)
-                .map(
-                        label ->
-                                new BenchTarget(
-                                        label, Path.of(label), Path.of(label), Optional.empty()))
+                .map(label -> new BenchTarget(label, List.of(Path.of(label)), Optional.empty()))
                 .toList();
     }
 
@@ -117,6 +116,11 @@ class BenchTableTest {
             bench --picture /none/a.svg  | cannot write the file
             bench --only cpu --peers     | do not apply to: cpu
             bench --only save --loopback | MiB of free space
+            bench --hosts 3              | need --sharing
+            bench --sharing --hosts 1    | --hosts takes a number
+            bench --sharing --rtt-ms 0   | --rtt-ms takes a number
+            bench --sharing --peer ceph  | only peer of --sharing
+            bench --sharing --loopback   | --sharing takes only
             scale --chunks 0             | --chunks takes a number
             scale --chunks 5 --files 1000| --chunks takes only
             scale --picture /none/a.svg  | cannot write the file
@@ -155,6 +159,24 @@ class BenchTableTest {
         assertRefused(
                 "--network takes only --only, --rounds, --seconds, --warm-up and --dir",
                 "--network --healing");
+    }
+
+    @Test
+    void theScriptKnowsTheSharingJobs() {
+        String names =
+                new SharingJobs(Duration.ZERO)
+                        .lines().stream().map(BenchLine::name).collect(Collectors.joining(" "));
+        assertRefused("no line 'save'; --only takes: " + names, "--sharing --only save");
+    }
+
+    @Test
+    void aWorkerThatFailsBeforeTheStartDoesNotBlockTheOthers() {
+        WorkerRace.WorkerBody body =
+                (race, worker) -> {
+                    JobSteps.require(worker > 0, "cannot open");
+                    race.repeat(worker, _ -> {});
+                };
+        assertThrows(CompletionException.class, () -> WorkerRace.run(3, Duration.ZERO, body));
     }
 
     @Test
