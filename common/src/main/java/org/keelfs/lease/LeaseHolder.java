@@ -260,10 +260,10 @@ public final class LeaseHolder {
      * Returns the mode to reclaim from a restarted server. A mode whose return was sent is not
      * reclaimed, because the previous server may have processed the return without replying, and
      * granted the lease to another mount. Nor is the lease on a new inode, which comes with the
-     * reply to the create command.
+     * reply to the create command, or a lease in a shared mode, under which nothing is buffered.
      */
     public LeaseMode toReclaim() {
-        if (grantPending || phase == Phase.RETURN_SENT) {
+        if (grantPending || phase == Phase.RETURN_SENT || mode.isShared()) {
             return LeaseMode.NONE;
         }
         return phase == Phase.DOWNGRADE_SENT && mode != LeaseMode.NONE ? LeaseMode.READ : mode;
@@ -349,7 +349,7 @@ public final class LeaseHolder {
     }
 
     /**
-     * Records that the lease was broken while the session was suspended. A return that is already
+     * Records that the lease was broken, or is not going to be reclaimed. A return that is already
      * flushing runs to completion first, because it would otherwise empty the caches of the next
      * lease.
      */

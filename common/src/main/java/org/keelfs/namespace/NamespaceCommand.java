@@ -1,5 +1,6 @@
 package org.keelfs.namespace;
 
+import java.util.List;
 import java.util.function.Consumer;
 import org.keelfs.base.FsException;
 import org.keelfs.model.InodeId;
@@ -34,6 +35,29 @@ public sealed interface NamespaceCommand<P>
      * are recalled first.
      */
     void forEachTouched(NamespaceTables tables, Consumer<InodeId> action);
+
+    /** Returns the directory entries that this command creates, removes or replaces. */
+    default List<EntryName> changedEntries() {
+        return switch (this) {
+            case CreateCommand c when !c.unnamed() -> List.of(new EntryName(c.parent(), c.name()));
+            case LinkCommand c -> List.of(new EntryName(c.parent(), c.name()));
+            case UnlinkCommand c -> List.of(new EntryName(c.parent(), c.name()));
+            case RenameCommand c ->
+                    List.of(
+                            new EntryName(c.oldParent(), c.oldName()),
+                            new EntryName(c.newParent(), c.newName()));
+            default -> List.of();
+        };
+    }
+
+    /**
+     * Returns whether this command changes only the contents of one of its touched inodes, and the
+     * times and counts that follow from them. Leases in a shared mode cover none of that, and need
+     * not be recalled.
+     */
+    default boolean changesOnlyContentsOf(InodeId touched) {
+        return changedEntries().stream().anyMatch(entry -> entry.directory().equals(touched));
+    }
 
     /** Returns whether other mounts may keep using their cached attributes after this command. */
     default boolean isUnseen() {

@@ -67,6 +67,11 @@ public record WriteBackCommand(
         return CommandOutcome.ofInode(isUnseen() ? edit.putUnseen(tables) : edit.put(tables));
     }
 
+    @Override
+    public boolean changesOnlyContentsOf(InodeId touched) {
+        return size == 0 && !killSuidgid && fallocatedSize == 0;
+    }
+
     /** An access time alone is not worth a recall of the leases of other readers. */
     @Override
     public boolean isUnseen() {

@@ -10,6 +10,8 @@ final class WireModes {
     static MetadataProto.LeaseMode toWire(LeaseMode mode) {
         return switch (mode) {
             case NONE -> MetadataProto.LeaseMode.NONE;
+            case PERMISSIONS -> MetadataProto.LeaseMode.PERMISSIONS;
+            case DIRECT -> MetadataProto.LeaseMode.DIRECT;
             case READ -> MetadataProto.LeaseMode.READ;
             case WRITE -> MetadataProto.LeaseMode.WRITE;
         };
@@ -17,6 +19,8 @@ final class WireModes {
 
     static LeaseMode fromWire(MetadataProto.LeaseMode mode) {
         return switch (mode) {
+            case PERMISSIONS -> LeaseMode.PERMISSIONS;
+            case DIRECT -> LeaseMode.DIRECT;
             case READ -> LeaseMode.READ;
             case WRITE -> LeaseMode.WRITE;
             case NONE, UNRECOGNIZED -> LeaseMode.NONE;

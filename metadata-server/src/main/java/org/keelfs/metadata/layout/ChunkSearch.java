@@ -63,6 +63,6 @@ final class ChunkSearch {
         if (asked == 0 || asked > MessageLimits.FOUND_CHUNKS_MAX || want.getChunkIndex() < 0) {
             return Errno.EINVAL;
         }
-        return lease.mode() == LeaseMode.NONE ? Errno.ENOLCK : null;
+        return lease.mode().covers(LeaseMode.READ) ? null : Errno.ENOLCK;
     }
 }

@@ -120,6 +120,9 @@ public final class LeaseDriver implements LeaseEffects {
     private final Clock clock;
     private final Port port;
     private final Neighbours neighbours;
+    private final SharedDirectories sharedDirectories;
+    private final DirectFiles directFiles;
+    private final UnsyncedNames unsyncedNames = new UnsyncedNames();
     private final Executor executor;
     private final Map<Long, Waiter> pending = new HashMap<>();
     private final ArrayDeque<Runnable> effects = new ArrayDeque<>();
@@ -144,6 +147,8 @@ public final class LeaseDriver implements LeaseEffects {
 
         this.clock = clock;
         this.port = port;
+        this.sharedDirectories = new SharedDirectories(clock);
+        this.directFiles = new DirectFiles(table, clock);
         this.tickedNs = clock.nanoTime();
         this.judgesFromNs = tickedNs;
     }
@@ -171,6 +176,18 @@ public final class LeaseDriver implements LeaseEffects {
                         .forEach(next -> table.onExpected(session, next, nowNs, this));
             }
         }
+    }
+
+    public SharedDirectories sharedDirectories() {
+        return sharedDirectories;
+    }
+
+    public DirectFiles directFiles() {
+        return directFiles;
+    }
+
+    public UnsyncedNames unsyncedNames() {
+        return unsyncedNames;
     }
 
     /** See {@link Neighbours#isWalking}. */
@@ -362,6 +379,7 @@ public final class LeaseDriver implements LeaseEffects {
                 drain();
             }
         }
+        directFiles.tick(file -> table.recallDirect(file, now, this));
         if (now >= judgesFromNs && now >= table.nextDeadlineNs()) {
             table.onTick(now, now - callDelayNs, this);
         }

@@ -3,9 +3,12 @@ package org.keelfs.metadata.service;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
 import java.util.List;
+import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.lease.LeaseMode;
@@ -18,10 +21,15 @@ import org.keelfs.metadata.lease.table.LeaseNeed;
 import org.keelfs.metadata.lease.table.LeaseState;
 import org.keelfs.metadata.log.CallReplies;
 import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.model.Attributes;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.namespace.EntryName;
+import org.keelfs.namespace.InodeEdit;
+import org.keelfs.namespace.Modes;
 import org.keelfs.namespace.NamespaceReads;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
@@ -35,6 +43,7 @@ import org.keelfs.wire.proto.MetadataProto.AcquireLeaseReply;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeaseRequest;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeasesReply;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeasesRequest;
+import org.keelfs.wire.proto.MetadataProto.Attr;
 import org.keelfs.wire.proto.MetadataProto.DirectoryEntry;
 import org.keelfs.wire.proto.MetadataProto.GetInodeReply;
 import org.keelfs.wire.proto.MetadataProto.GetInodeRequest;
@@ -59,13 +68,15 @@ public final class ReadService {
     private static final long BATCH_NS = 1_000_000_000L;
 
     private final MetadataLog log;
+    private final Executor executor;
+    private final Clock clock;
     private final LeaseDriver leases;
     private final Neighbours neighbours;
     private final SessionGate gate;
     private final Layouts layouts;
 
     public ReadService(
-            MetadataLog log,
+            ServiceContext context,
             LeaseDriver leases,
             Neighbours neighbours,
             SessionGate gate,
@@ -73,7 +84,9 @@ public final class ReadService {
         this.layouts = layouts;
         this.gate = gate;
         this.neighbours = neighbours;
-        this.log = log;
+        this.log = context.log();
+        this.executor = context.executor();
+        this.clock = context.clock();
         this.leases = leases;
     }
 
@@ -136,6 +149,59 @@ public final class ReadService {
         }
     }
 
+    /**
+     * Sends a reply with contents that may have changed without a recall, because their lease has a
+     * shared mode. It waits until they are durable.
+     *
+     * @param reply builds the reply in the task that sends it. A grant from an earlier task must
+     *     pass through {@link #ifCurrent}
+     */
+    private void replyWhenDurable(RpcRequest rpc, Supplier<MessageLite> reply) {
+        CallReplies.send(rpc, log.syncRead().thenApplyAsync(_ -> reply.get(), executor));
+    }
+
+    /** Returns the grant, or none if its recall may already have been sent. */
+    private LeaseGrant ifCurrent(Session session, LeaseGrant grant) {
+        var inode = new InodeId(grant.getInode());
+        return leases.table().isCurrent(session.id(), inode, grant.getGeneration())
+                ? grant
+                : Wire.encode(LeaseState.none(inode));
+    }
+
+    /** The mode in which a session that reads this inode gets its lease. */
+    private LeaseMode modeToRead(Session session, InodeId id, boolean acceptsPermissions) {
+        boolean isShared = leases.sharedDirectories().onUse(session.id(), id);
+        // A refused command counts as a change too, and may have named a file as its directory.
+        boolean grants =
+                isShared
+                        && acceptsPermissions
+                        && log.read(
+                                tables ->
+                                        tables.inode(id) instanceof InodeRow row
+                                                && row.isDirectory());
+        return grants ? LeaseMode.PERMISSIONS : LeaseMode.READ;
+    }
+
+    /** Whether mounts write this file directly. Reading its attributes does not disturb them. */
+    private boolean isDirect(InodeId id) {
+        return leases.table().directHolders(id) > 0;
+    }
+
+    /**
+     * The attributes to show. The holders of DIRECT report their writes late, so such a file may
+     * have been modified at this very moment, and must not look as if it had no data.
+     */
+    private Attr attributes(InodeRow row) {
+        Attributes shown = row.attributes();
+        if (isDirect(row.id())) {
+            long nowNs = clock.wallNs();
+            shown =
+                    shown.withTimes(shown.atimeNs(), nowNs, Math.max(nowNs, shown.ctimeNs()))
+                            .withSize(shown.size(), Math.max(1, shown.allocatedSectors()));
+        }
+        return AttributesCodec.encode(shown);
+    }
+
     // ---- LOOKUP ----
 
     void lookup(RpcRequest rpc, Session session, LookupRequest request) {
@@ -148,7 +214,10 @@ public final class ReadService {
         }
         leases.request(
                 session.id(),
-                List.of(LeaseNeed.read(parent)),
+                List.of(
+                        LeaseNeed.of(
+                                parent,
+                                modeToRead(session, parent, request.getAcceptsPermissions()))),
                 waiter(rpc, _ -> lookupUnderLease(rpc, session, request)));
     }
 
@@ -159,16 +228,18 @@ public final class ReadService {
         }
         neighbours.onShown(new InodeId(request.getParent()), entry(request));
         InodeId id = found.row().id();
-        LeaseState lease = leases.tryGrant(session.id(), id, LeaseMode.READ);
+        LeaseMode mode = modeToRead(session, id, request.getAcceptsPermissions());
+        LeaseState lease =
+                isDirect(id) ? LeaseState.none(id) : leases.tryGrant(session.id(), id, mode);
         if (lease != null) {
-            rpc.reply(lookupReply(session, request, found, lease));
+            replyFound(rpc, session, request, found, lease);
             return;
         }
         // Another mount is writing the file. Wait for the lease, then repeat the lookup, because
         // the name may refer to another inode by then.
         leases.request(
                 session.id(),
-                List.of(LeaseNeed.read(id)),
+                List.of(LeaseNeed.of(id, mode)),
                 waiter(rpc, states -> lookupAgain(rpc, session, request, states.getFirst())));
     }
 
@@ -179,21 +250,43 @@ public final class ReadService {
             return;
         }
         if (found.row().id().equals(lease.inode())) {
-            rpc.reply(lookupReply(session, request, found, lease));
+            replyFound(rpc, session, request, found, lease);
         } else {
             lookup(rpc, session, request);
         }
     }
 
+    private void replyFound(
+            RpcRequest rpc, Session session, LookupRequest request, Shown found, LeaseState lease) {
+        LookupReply reply = lookupReply(session, request, found, lease);
+        if (lease.mode().covers(LeaseMode.READ)) {
+            rpc.reply(reply);
+            return;
+        }
+        replyWhenDurable(
+                rpc,
+                () ->
+                        reply.toBuilder()
+                                .setLease(ifCurrent(session, reply.getLease()))
+                                .setParentLease(ifCurrent(session, reply.getParentLease()))
+                                .build());
+    }
+
     /**
      * Returns the inode that the name refers to. If the lookup fails, replies to the request with
-     * the error and returns null.
+     * the error and returns null. Also returns null if the lookup has to wait for a command on its
+     * name, and begins again after that.
      */
     private @Nullable Shown found(RpcRequest rpc, Session session, LookupRequest request) {
+        LeaseState parent = leases.held(session.id(), new InodeId(request.getParent()));
+        var name = new EntryName(parent.inode(), Name.of(request.getName().toByteArray()));
+        Runnable again = () -> guarded(rpc, () -> lookup(rpc, session, request));
+        if (!parent.mode().covers(LeaseMode.READ) && leases.unsyncedNames().waits(name, again)) {
+            return null;
+        }
         try {
             return log.read(tables -> find(tables, session, request));
         } catch (FsException e) {
-            LeaseState parent = leases.held(session.id(), new InodeId(request.getParent()));
             reply(
                     rpc,
                     parent,
@@ -248,12 +341,13 @@ public final class ReadService {
                 new Layouts.Asker(
                         session.id(), session.volume(), session.subject(), session.privileges());
         if (request.getLayout()
+                && lease.mode() != LeaseMode.NONE
                 && found.row().attributes().isRegular()
                 && layouts.withGrant(asker, lease.inode()) instanceof Layout layout) {
             reply.setLayout(layout);
         }
         return reply.setPosition(entry == null ? 0 : entry.position())
-                .setInode(AttributesCodec.encode(found.row().attributes()))
+                .setInode(attributes(found.row()))
                 .setLease(grant(lease, found))
                 .setParentLease(
                         parentGrant(
@@ -279,10 +373,25 @@ public final class ReadService {
             replyUnleased(rpc, GetInodeReply.newBuilder().setErrno(refused.number()).build());
             return;
         }
+        if (isDirect(id)) {
+            replyUnleased(rpc, inodeReply(session, LeaseState.none(id)));
+            return;
+        }
         leases.request(
                 session.id(),
-                List.of(LeaseNeed.read(id)),
-                waiter(rpc, states -> rpc.reply(inodeReply(session, states.getFirst()))));
+                List.of(LeaseNeed.of(id, modeToRead(session, id, request.getAcceptsPermissions()))),
+                waiter(rpc, states -> replyInode(rpc, session, states.getFirst())));
+    }
+
+    private void replyInode(RpcRequest rpc, Session session, LeaseState lease) {
+        GetInodeReply reply = inodeReply(session, lease);
+        if (lease.mode().isShared()) {
+            replyWhenDurable(
+                    rpc,
+                    () -> reply.toBuilder().setLease(ifCurrent(session, reply.getLease())).build());
+        } else {
+            rpc.reply(reply);
+        }
     }
 
     private GetInodeReply inodeReply(Session session, LeaseState lease) {
@@ -291,7 +400,7 @@ public final class ReadService {
             return GetInodeReply.newBuilder().setErrno(Errno.ESTALE.number()).build();
         }
         return GetInodeReply.newBuilder()
-                .setInode(AttributesCodec.encode(shown.row().attributes()))
+                .setInode(attributes(shown.row()))
                 .setLease(grant(lease, shown))
                 .addAllXattrs(Wire.encode(shown.xattrs()))
                 .setXattrsComplete(true)
@@ -327,8 +436,14 @@ public final class ReadService {
         }
         if (mode == LeaseMode.NONE) {
             LeaseState held = leases.held(session.id(), id);
-            reply(rpc, held, acquireReply(session, held, mode));
+            LeaseState shown = held.mode().isShared() ? LeaseState.none(id) : held;
+            reply(rpc, shown, acquireReply(session, shown, mode));
+        } else if (mode == LeaseMode.DIRECT || choosesDirect(session, id, request)) {
+            acquireDirect(rpc, session, request);
+        } else if (mode == LeaseMode.WRITE && staysShared(session, id, request)) {
+            rpc.reply(refusedLease(Errno.EAGAIN));
         } else {
+            leases.directFiles().onOtherMode(id);
             leases.request(
                     session.id(),
                     List.of(mode == LeaseMode.WRITE ? LeaseNeed.write(id) : LeaseNeed.read(id)),
@@ -338,6 +453,59 @@ public final class ReadService {
         }
     }
 
+    /** Whether a request for WRITE is refused, because its inode is a shared directory. */
+    private boolean staysShared(Session session, InodeId id, AcquireLeaseRequest request) {
+        boolean isShared = leases.sharedDirectories().onUse(session.id(), id);
+        if (isShared && !request.getUnlessShared()) {
+            leases.sharedDirectories().onExclusive(id);
+        }
+        return isShared && request.getUnlessShared();
+    }
+
+    private boolean choosesDirect(Session session, InodeId id, AcquireLeaseRequest request) {
+        return request.getAcceptsDirect()
+                && allowsDirect(session, request)
+                && leases.directFiles().choose(session.id(), id, request.getDirectWriteEnd() != 0);
+    }
+
+    /**
+     * Whether the session may write the file directly. An unprivileged session may not, because
+     * even a reader in a SHARED epoch can modify data. A write must also have nothing to do besides
+     * storing sectors: no size to raise, no flag to obey, and no privileges to clear.
+     */
+    private boolean allowsDirect(Session session, AcquireLeaseRequest request) {
+        var id = new InodeId(request.getInode());
+        return !session.privileges().isUnprivileged()
+                && !id.isInSnapshot()
+                && log.read(tables -> tables.inode(id)) instanceof InodeRow file
+                && file.attributes().isRegular()
+                && Long.compareUnsigned(request.getDirectWriteEnd(), file.attributes().size()) <= 0
+                && !file.attributes().isSharedDevice()
+                && !file.hasFlag(InodeEdit.APPEND_ONLY | InodeEdit.IMMUTABLE)
+                && (file.attributes().mode() & (Modes.SETUID | Modes.SETGID)) == 0
+                && !file.hasXattrBit(InodeRow.CAPABILITY);
+    }
+
+    private void acquireDirect(RpcRequest rpc, Session session, AcquireLeaseRequest request) {
+        var id = new InodeId(request.getInode());
+        if (!allowsDirect(session, request)) {
+            rpc.reply(refusedLease(Errno.EPERM));
+            return;
+        }
+        Consumer<List<LeaseState>> granted =
+                states -> {
+                    leases.directFiles().onSwitched(id);
+                    if (allowsDirect(session, request)) {
+                        rpc.reply(acquireReply(session, states.getFirst(), LeaseMode.DIRECT));
+                    } else {
+                        // The file has changed during the wait. The next request recalls the lease.
+                        acquire(rpc, session, request);
+                    }
+                };
+        leases.request(
+                session.id(), List.of(LeaseNeed.of(id, LeaseMode.DIRECT)), waiter(rpc, granted));
+    }
+
     /** Grants WRITE leases on many files of the session's volume, skipping the busy ones. */
     void acquireMany(RpcRequest rpc, Session session, AcquireLeasesRequest request) {
         leases.requireCapacity();
@@ -345,7 +513,10 @@ public final class ReadService {
                 List.copyOf(
                         gate.allowed(
                                 session,
-                                request.getInodesList().stream().map(InodeId::new).toList(),
+                                request.getInodesList().stream()
+                                        .map(InodeId::new)
+                                        .filter(id -> !isDirect(id))
+                                        .toList(),
                                 Use.WRITE));
         List<LeaseNeed> needs = inodes.stream().map(LeaseNeed::write).toList();
         leases.request(
@@ -438,7 +609,7 @@ public final class ReadService {
         }
         leases.request(
                 session.id(),
-                List.of(LeaseNeed.read(id)),
+                List.of(LeaseNeed.of(id, modeToRead(session, id, request.getAcceptsPermissions()))),
                 waiter(
                         rpc,
                         states -> {
@@ -446,7 +617,7 @@ public final class ReadService {
                             if (request.getAttributes() && wanted) {
                                 pageWithLeases(rpc, session, request);
                             } else {
-                                rpc.reply(page(session, request, states.getFirst()));
+                                replyPage(rpc, session, request, states.getFirst());
                             }
                         }));
     }
@@ -459,21 +630,18 @@ public final class ReadService {
         InodeId directory = new InodeId(request.getInode());
         List<LeaseNeed> needs = log.read(tables -> needs(tables, session, request));
         Runnable answer =
-                () -> {
-                    LeaseState held = leases.held(session.id(), directory);
-                    reply(rpc, held, page(session, request, held));
-                };
+                () -> replyPage(rpc, session, request, leases.held(session.id(), directory));
         leases.request(session.id(), needs, new BatchWaiter(rpc, session, answer));
     }
 
-    private static List<LeaseNeed> needs(
-            Tables tables, Session session, ReadDirectoryRequest request) {
+    private List<LeaseNeed> needs(Tables tables, Session session, ReadDirectoryRequest request) {
         InodeId directory = new InodeId(request.getInode());
         if (!allows(tables, session, directory, Use.SEARCH)
                 || !allows(tables, session, directory, Use.READ)) {
             return List.of();
         }
         return tables.entriesAfter(directory, request.getAfterPosition(), count(request)).stream()
+                .filter(entry -> !isDirect(entry.inode()) && !isUnsynced(directory, entry))
                 .map(entry -> need(tables, session, request, entry))
                 .distinct()
                 .toList();
@@ -552,51 +720,84 @@ public final class ReadService {
         return limit <= 0 ? MessageLimits.ENTRIES_MAX : Math.min(limit, MessageLimits.ENTRIES_MAX);
     }
 
-    private ReadDirectoryReply page(
-            Session session, ReadDirectoryRequest request, LeaseState lease) {
-        int count = count(request);
-        // Without the directory's lease, a file may be so new that the mount that created it has
-        // not received its own grant yet.
-        boolean attributes = request.getAttributes() && lease.mode() != LeaseMode.NONE;
+    private boolean isUnsynced(InodeId directory, EntryRow entry) {
+        return leases.unsyncedNames().contains(new EntryName(directory, entry.name()));
+    }
+
+    /** The rows of a page, as they were at one moment. */
+    private record Listing(InodeRow directory, List<EntryRow> entries) {}
+
+    /**
+     * Replies with a page. Without READ on the directory, the reply waits until its entries are
+     * durable, and the leases on their inodes are granted only then.
+     */
+    private void replyPage(
+            RpcRequest rpc, Session session, ReadDirectoryRequest request, LeaseState lease) {
+        Listing listing;
         try {
-            return log.read(
-                    tables -> {
-                        InodeRow row = directory(tables, session, lease.inode(), Use.READ);
-                        boolean shows = attributes && allows(tables, session, row.id(), Use.SEARCH);
-                        List<EntryRow> entries =
-                                tables.entriesAfter(
-                                        lease.inode(), request.getAfterPosition(), count);
-                        var reply =
-                                ReadDirectoryReply.newBuilder()
-                                        .setLease(
-                                                grant(
-                                                        lease,
-                                                        new Shown(
-                                                                row,
-                                                                List.of(),
-                                                                allows(
-                                                                        tables, session, row.id(),
-                                                                        Use.WRITE))))
-                                        .setParent(row.parent().value())
-                                        .setNextPosition(row.nextPosition());
-                        int bytes = 0;
-                        int taken = 0;
-                        for (EntryRow entry : entries) {
-                            neighbours.onShown(lease.inode(), entry);
-                            DirectoryEntry shown = entry(tables, session, entry, shows);
-                            reply.addEntries(shown);
-                            taken++;
-                            bytes += shown.getSerializedSize();
-                            if (bytes >= MessageLimits.ENTRIES_BYTES) {
-                                break;
-                            }
-                        }
-                        boolean all = taken == entries.size() && entries.size() < count;
-                        return reply.setEnd(all).build();
-                    });
+            listing = log.read(tables -> listing(tables, session, request));
         } catch (FsException e) {
-            return ReadDirectoryReply.newBuilder().setErrno(e.errno().number()).build();
+            replyUnleased(
+                    rpc, ReadDirectoryReply.newBuilder().setErrno(e.errno().number()).build());
+            return;
         }
+        if (lease.mode().covers(LeaseMode.READ)) {
+            rpc.reply(log.read(tables -> page(tables, session, request, listing, lease)));
+        } else {
+            LeaseState none = LeaseState.none(lease.inode());
+            replyWhenDurable(
+                    rpc, () -> log.read(tables -> page(tables, session, request, listing, none)));
+        }
+    }
+
+    private static Listing listing(Tables tables, Session session, ReadDirectoryRequest request) {
+        var id = new InodeId(request.getInode());
+        return new Listing(
+                directory(tables, session, id, Use.READ),
+                tables.entriesAfter(id, request.getAfterPosition(), count(request)));
+    }
+
+    private ReadDirectoryReply page(
+            Tables tables,
+            Session session,
+            ReadDirectoryRequest request,
+            Listing listing,
+            LeaseState lease) {
+        InodeRow row = listing.directory();
+        boolean shows =
+                request.getAttributes()
+                        && !row.id().isSnapshotDirectory()
+                        && allows(tables, session, row.id(), Use.SEARCH);
+        var shownDirectory =
+                new Shown(row, List.of(), allows(tables, session, row.id(), Use.WRITE));
+        var reply =
+                ReadDirectoryReply.newBuilder()
+                        .setLease(grant(lease, shownDirectory))
+                        .setParent(row.parent().value())
+                        .setNextPosition(row.nextPosition());
+        int bytes = 0;
+        for (EntryRow entry : listing.entries()) {
+            neighbours.onShown(row.id(), entry);
+            boolean leased =
+                    shows && (lease.mode() != LeaseMode.NONE || isSettled(tables, row, entry));
+            DirectoryEntry shown = entry(tables, session, entry, leased);
+            reply.addEntries(shown);
+            bytes += shown.getSerializedSize();
+            if (bytes >= MessageLimits.ENTRIES_BYTES) {
+                break;
+            }
+        }
+        int count = listing.entries().size();
+        return reply.setEnd(reply.getEntriesCount() == count && count < count(request)).build();
+    }
+
+    /**
+     * Whether an entry that was read earlier still exists, and its creator has had its reply. A
+     * mount relies on a name for as long as it holds the lease that came with it.
+     */
+    private boolean isSettled(Tables tables, InodeRow directory, EntryRow entry) {
+        return !isUnsynced(directory.id(), entry)
+                && entry.equals(tables.entry(directory.id(), entry.name()));
     }
 
     private DirectoryEntry entry(

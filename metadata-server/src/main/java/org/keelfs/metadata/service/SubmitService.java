@@ -37,6 +37,7 @@ import org.keelfs.model.SessionPrivileges;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.namespace.Acl;
 import org.keelfs.namespace.CommandQueue;
+import org.keelfs.namespace.EntryName;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.NamespaceReads;
@@ -126,6 +127,9 @@ public final class SubmitService {
          * 0.
          */
         long token;
+
+        /** The entries that the batch keeps in {@code UnsyncedNames}. */
+        List<EntryName> unsynced = List.of();
 
         Batch(Key key, Session session, SubmitRequest request, RpcRequest rpc) {
             this.key = key;
@@ -273,16 +277,26 @@ public final class SubmitService {
     /** Lets other sessions have the inodes of the batch. */
     private void release(Batch batch) {
         long token = batch.token;
+        List<EntryName> unsynced = batch.unsynced;
         batch.token = 0;
+        batch.unsynced = List.of();
         if (token != 0) {
             leases.applied(token);
         }
+        leases.unsyncedNames().end(unsynced);
     }
 
     /** Step 1: recalls leases, so that no other mount caches what is about to change. */
     private void clear(Batch batch) {
         long position = log.appliedPosition();
         batch.needs = log.read(tables -> needs(tables, batch));
+        for (LeaseNeed need : batch.needs) {
+            if (need.kind() == LeaseNeed.Kind.RECALL_CACHES) {
+                leases.directFiles().onWritten(need.inode());
+            } else if (need.kind() == LeaseNeed.Kind.RECALL_OTHERS) {
+                leases.directFiles().onOtherMode(need.inode());
+            }
+        }
         leases.request(
                 batch.session.id(),
                 List.copyOf(batch.needs),
@@ -324,18 +338,21 @@ public final class SubmitService {
                 NamespaceCommand<?> command = issued.command();
                 command.forEachTouched(
                         tables,
-                        inode -> {
-                            if (command.isUnseen()) {
-                                needs.putIfAbsent(inode, LeaseNeed.unseen(inode));
-                            } else {
-                                needs.put(inode, LeaseNeed.clear(inode));
-                            }
-                        });
+                        inode -> needs.merge(inode, need(command, inode), LeaseNeed::stronger));
             }
             sequence++;
         }
         needs.keySet().removeIf(inode -> isOfOtherVolume(tables, batch, inode));
         return new LinkedHashSet<>(needs.values());
+    }
+
+    private static LeaseNeed need(NamespaceCommand<?> command, InodeId touched) {
+        if (command.isUnseen()) {
+            return LeaseNeed.unseen(touched);
+        }
+        return command.changesOnlyContentsOf(touched)
+                ? new LeaseNeed(touched, LeaseNeed.Kind.RECALL_CACHES)
+                : LeaseNeed.clear(touched);
     }
 
     /** Inodes of other volumes are left out: the command refuses them, and changes nothing. */
@@ -476,9 +493,12 @@ public final class SubmitService {
                         stamp,
                         observer,
                         batch.request.getReplay() ? List.of() : null);
+        beginChangesOfEntries(batch);
         var applied = isUnprivileged ? log.submit(command) : command.submitTo(log);
         observer.onEnd(!applied.isCompletedExceptionally());
-        if (batch.needs.stream().noneMatch(need -> need.kind() == LeaseNeed.Kind.RECALL_OTHERS)) {
+        if (batch.unsynced.isEmpty()
+                && batch.needs.stream()
+                        .allMatch(need -> need.kind() == LeaseNeed.Kind.RECALL_WRITER)) {
             // Nothing depends on access times, so updating them need not keep readers waiting.
             release(batch);
         }
@@ -490,6 +510,18 @@ public final class SubmitService {
                                 (done, failure) ->
                                         guarded(batch, () -> onDurable(batch, done, failure)),
                                 executor);
+    }
+
+    private void beginChangesOfEntries(Batch batch) {
+        batch.unsynced =
+                batch.commands.stream()
+                        .filter(issued -> issued.refusal() == null)
+                        .flatMap(issued -> issued.command().changedEntries().stream())
+                        .toList();
+        leases.unsyncedNames().begin(batch.unsynced);
+        for (EntryName entry : batch.unsynced) {
+            leases.sharedDirectories().onChange(batch.session.id(), entry.directory());
+        }
     }
 
     /**
@@ -603,9 +635,10 @@ public final class SubmitService {
         InodeId id = new InodeId(result.getInode().getInode());
         SessionId session = batch.session.id();
         boolean made = command.getCreate().getInode() != 0;
-        // A retried command gets its recorded reply, and the file may have changed since.
+        // A retried command gets its recorded reply, and the file may have changed or gone since.
         InodeRow row = made ? null : log.read(tables -> tables.inode(id));
-        if (row != null && row.attributes().version() != result.getInode().getVersion()) {
+        if (!made
+                && (row == null || row.attributes().version() != result.getInode().getVersion())) {
             return result;
         }
         LeaseState lease =

@@ -20,6 +20,8 @@ public final class Wire {
     public static MetadataProto.LeaseMode encode(LeaseMode mode) {
         return switch (mode) {
             case NONE -> MetadataProto.LeaseMode.NONE;
+            case PERMISSIONS -> MetadataProto.LeaseMode.PERMISSIONS;
+            case DIRECT -> MetadataProto.LeaseMode.DIRECT;
             case READ -> MetadataProto.LeaseMode.READ;
             case WRITE -> MetadataProto.LeaseMode.WRITE;
         };
@@ -27,6 +29,8 @@ public final class Wire {
 
     static LeaseMode decode(MetadataProto.LeaseMode mode) {
         return switch (mode) {
+            case PERMISSIONS -> LeaseMode.PERMISSIONS;
+            case DIRECT -> LeaseMode.DIRECT;
             case READ -> LeaseMode.READ;
             case WRITE -> LeaseMode.WRITE;
             case NONE, UNRECOGNIZED -> LeaseMode.NONE;

@@ -82,6 +82,14 @@ public class LayoutRules {
             return want.use() == Use.SHARED;
         }
 
+        boolean isDirect() {
+            return lease.mode() == LeaseMode.DIRECT;
+        }
+
+        boolean isReader() {
+            return lease.mode().covers(LeaseMode.READ);
+        }
+
         boolean isWriter() {
             return lease.mode() == LeaseMode.WRITE;
         }
@@ -110,7 +118,7 @@ public class LayoutRules {
         if (ask.isShared()) {
             return decideShared(row, ask, sealing, sealerLives, nowNs);
         }
-        if (ask.lease().mode() == LeaseMode.NONE || (ask.want().write() && !ask.isWriter())) {
+        if (!ask.isReader() || (ask.want().write() && !ask.isWriter())) {
             return LayoutDecision.NO_LEASE;
         }
         if (row == null) {
@@ -166,9 +174,7 @@ public class LayoutRules {
      * Decides for an erasure-coded (packed) chunk, which has no epochs and is permanently frozen.
      */
     public LayoutDecision decidePacked(Ask ask) {
-        boolean leased =
-                ask.isShared()
-                        || (ask.changes() ? ask.isWriter() : ask.lease().mode() != LeaseMode.NONE);
+        boolean leased = ask.isShared() || (ask.changes() ? ask.isWriter() : ask.isReader());
         if (!leased) {
             return LayoutDecision.NO_LEASE;
         }
@@ -176,9 +182,9 @@ public class LayoutRules {
     }
 
     /**
-     * Decides for a shared device, all of whose hosts join one SHARED epoch (R8). No later epoch
-     * tells a host that an absent or frozen chunk was replaced, so a reply about such a chunk is
-     * valid for one read only.
+     * Decides for a shared device or a DIRECT lease, where all hosts join one SHARED epoch (R8). No
+     * later epoch tells a host that an absent or frozen chunk was replaced, so a reply about such a
+     * chunk is valid for one read only.
      */
     private LayoutDecision decideShared(
             @Nullable ChunkRow row,
@@ -198,7 +204,9 @@ public class LayoutRules {
                     ? LayoutDecision.COPY
                     : LayoutDecision.GO_ON;
         }
-        if (ended || !row.isShared()) {
+        // A session that has lost a DIRECT lease may still write in the epochs of that lease.
+        boolean isOfEarlierLease = ask.isDirect() && row.epoch() - ask.lease().since() <= 0;
+        if (ended || !row.isShared() || isOfEarlierLease) {
             return LayoutDecision.FRESH;
         }
         return row.opened()
@@ -227,10 +235,13 @@ public class LayoutRules {
 
     /**
      * Whether all leases of other sessions on the file must be recalled first. Their holders cache
-     * data, or are taking a snapshot, and would not notice the writes of a SHARED epoch.
+     * data, or are taking a snapshot, and would not notice the writes of a SHARED epoch. A DIRECT
+     * lease excludes such holders already.
      */
     public boolean needsRecall(Ask ask, LayoutDecision decision) {
-        return ask.isShared() && (decision.makesChunk() || decision == LayoutDecision.FRESH);
+        return ask.isShared()
+                && !ask.isDirect()
+                && (decision.makesChunk() || decision == LayoutDecision.FRESH);
     }
 
     /**

@@ -249,7 +249,8 @@ public final class LayoutTable<R extends ChunkRequest> {
             return ChunkResult.refused(Errno.EINVAL);
         }
         if (want.use() == RequestedChunk.Use.SHARED
-                && (inode == null || !inode.attributes().isSharedDevice())) {
+                && (inode == null || !inode.attributes().isSharedDevice())
+                && leases.held(request.session, want.inode()).mode() != LeaseMode.DIRECT) {
             return ChunkResult.refused(Errno.EPERM);
         }
         boolean inFile = FileSize.hasChunk(want.index(), volume.chunkBytes());
@@ -450,7 +451,9 @@ public final class LayoutTable<R extends ChunkRequest> {
         }
         return leases.isActive(sealing.sealer())
                 && (row.isShared()
-                        || leases.held(sealing.sealer(), sealing.inode()).mode() != LeaseMode.NONE);
+                        || leases.held(sealing.sealer(), sealing.inode())
+                                .mode()
+                                .covers(LeaseMode.READ));
     }
 
     private Pending create(RequestedChunk want, long writer, VolumeRow volume, boolean inFile) {

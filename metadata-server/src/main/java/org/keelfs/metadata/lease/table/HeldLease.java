@@ -35,10 +35,32 @@ final class HeldLease {
 
     /** Whether {@code other} must wait until this lease is returned. */
     boolean conflicts(LeaseSession other, LeaseNeed.Kind needed) {
-        if (!session.id.equals(other.id)) {
-            return needed == LeaseNeed.Kind.RECALL_OTHERS || !mode.isCompatible(needed.mode());
-        }
-        // A recalled lease cannot be upgraded.
-        return needed == LeaseNeed.Kind.WRITE && recallKeep != null;
+        boolean own = session.id.equals(other.id);
+        return switch (needed) {
+            case RECALL_WRITER -> !own && mode == LeaseMode.WRITE;
+            case RECALL_CACHES -> !own && !mode.isShared();
+            case RECALL_OTHERS -> !own || mode.isShared();
+            case PERMISSIONS, READ, WRITE, DIRECT ->
+                    own ? blocksOwn(needed.mode()) : blocksOther(needed.mode());
+        };
+    }
+
+    /** A recalled lease cannot be upgraded, and DIRECT is never converted from or to a mode. */
+    private boolean blocksOwn(LeaseMode needed) {
+        return (mode == LeaseMode.DIRECT) != (needed == LeaseMode.DIRECT)
+                || isEndingDirect()
+                || (recallKeep != null && (needed == LeaseMode.WRITE || !mode.covers(needed)));
+    }
+
+    private boolean blocksOther(LeaseMode needed) {
+        return !mode.isCompatible(needed) || isEndingDirect();
+    }
+
+    /**
+     * Whether this is a DIRECT lease that is about to end. No session may join it, because the new
+     * holder would continue in epochs that are meant to end with it.
+     */
+    private boolean isEndingDirect() {
+        return mode == LeaseMode.DIRECT && (recallKeep != null || session.isRecording());
     }
 }

@@ -177,7 +177,7 @@ final class LeaseQueues {
         Invariant.check(request != null, "a command ended that was not granted");
         if (request != null) {
             for (LeaseNeed need : request.needs) {
-                inode(need.inode()).applying.remove(request.session);
+                inode(need.inode()).applying.remove(request);
             }
             touchAll(request);
         }
@@ -202,11 +202,13 @@ final class LeaseQueues {
         if (inode != null
                 && own != null
                 && own.recallKeep == null
-                && inode.ownLeaseSuffices(session, kindOf(mode))) {
+                && inode.ownLeaseSuffices(session, LeaseNeed.Kind.of(mode))) {
             return own;
         }
         boolean hasSlot = session.leases.size() < config.leasesPerSessionMax();
-        return hasSlot && isFree(inode, session, kindOf(mode)) ? hold(session, id, mode) : null;
+        return hasSlot && isFree(inode, session, LeaseNeed.Kind.of(mode))
+                ? hold(session, id, mode)
+                : null;
     }
 
     /**
@@ -227,7 +229,7 @@ final class LeaseQueues {
         if (how.inDoubt()) {
             certainSince = lastGeneration + 1;
         }
-        if (how.keep() != LeaseMode.READ) {
+        if (how.keep() != LeaseMode.READ || lease.mode.isShared()) {
             drop(lease);
             return null;
         }
@@ -262,6 +264,20 @@ final class LeaseQueues {
         maybeForget(lease.object);
     }
 
+    List<HeldLease> directHolders(Leasable file) {
+        return inodes.get(file) instanceof LeasedInode inode ? inode.directHolders() : List.of();
+    }
+
+    /** The DIRECT leases of all sessions on the files on which this session has one. */
+    List<HeldLease> directBeside(LeaseSession session) {
+        return session.direct.stream().flatMap(file -> directHolders(file).stream()).toList();
+    }
+
+    /** Breaks the DIRECT leases of a session, which it never gets back. */
+    void breakDirect(LeaseSession session) {
+        List.copyOf(session.direct).stream().map(session.leases::get).forEach(this::breakLease);
+    }
+
     void dropAll(LeaseSession session) {
         List.copyOf(session.leases.values()).forEach(this::breakLease);
     }
@@ -270,7 +286,7 @@ final class LeaseQueues {
      * Revokes a lease that its holder has not returned. The outcome of writes under it is unknown.
      */
     private void breakLease(HeldLease lease) {
-        if (lease.mode != LeaseMode.READ && lease.object instanceof InodeId) {
+        if (lease.mode == LeaseMode.WRITE && lease.object instanceof InodeId) {
             certainSince = lastGeneration + 1;
         }
         drop(lease);
@@ -436,7 +452,7 @@ final class LeaseQueues {
         for (LeaseNeed need : request.needs) {
             InodeId id = need.inode();
             if (need.kind().isCommand()) {
-                inode(id).applying.add(request.session);
+                inode(id).applying.add(request);
                 leases.add(LeaseState.none(id));
                 continue;
             }
@@ -453,7 +469,12 @@ final class LeaseQueues {
     private HeldLease hold(LeaseSession session, Leasable id, LeaseMode mode) {
         HeldLease lease = session.leases.get(id);
         if (lease == null) {
-            lease = new HeldLease(session, id, mode, lastEpoch.getAsLong());
+            List<HeldLease> joined = directHolders(id);
+            long since = joined.isEmpty() ? lastEpoch.getAsLong() : joined.getFirst().since;
+            lease = new HeldLease(session, id, mode, since);
+            if (mode == LeaseMode.DIRECT) {
+                session.direct.add(id);
+            }
             lease.generation = ++lastGeneration;
             session.leases.put(id, lease);
             inode(id).holders.add(lease);
@@ -493,7 +514,7 @@ final class LeaseQueues {
         for (HeldLease lease : List.copyOf(inode.holders)) {
             if (lease.conflicts(session, need.kind())) {
                 first |= lease.recallKeep == null;
-                recall(lease, keep, nowNs, out);
+                recall(lease, lease.mode == LeaseMode.WRITE ? keep : LeaseMode.NONE, nowNs, out);
             }
         }
         return first;
@@ -611,6 +632,7 @@ final class LeaseQueues {
     private void drop(HeldLease lease) {
         lease.session.leases.remove(lease.object);
         lease.session.recalled.remove(lease.object);
+        lease.session.direct.remove(lease.object);
         inode(lease.object).holders.remove(lease);
         lease.recallKeep = null;
         leaseCount--;
@@ -631,9 +653,5 @@ final class LeaseQueues {
         if (inode != null && inode.isIdle()) {
             inodes.remove(id);
         }
-    }
-
-    private static LeaseNeed.Kind kindOf(LeaseMode mode) {
-        return mode == LeaseMode.READ ? LeaseNeed.Kind.READ : LeaseNeed.Kind.WRITE;
     }
 }

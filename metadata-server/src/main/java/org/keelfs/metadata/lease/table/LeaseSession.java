@@ -1,8 +1,10 @@
 package org.keelfs.metadata.lease.table;
 
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.Leasable;
@@ -24,6 +26,9 @@ final class LeaseSession {
 
     /** Recalled leases, the oldest recall first. */
     final Map<Leasable, HeldLease> recalled = new LinkedHashMap<>();
+
+    /** The files on which the session holds DIRECT. */
+    final Set<Leasable> direct = new LinkedHashSet<>();
 
     final FlushProgress progress = new FlushProgress();
 
@@ -54,10 +59,10 @@ final class LeaseSession {
         long atNs;
 
         /**
-         * Whether the session is unprivileged (below the role root), in which case its progress is
-         * accepted only for a limited time.
+         * Whether the session is below the role root. Its progress, whether with recalls or with
+         * reclaiming its leases, is then accepted only for a limited time.
          */
-        boolean isDistrusted;
+        boolean isUnprivileged;
     }
 
     LeaseSession(SessionId id, long livenessTimeoutNs, long nowNs) {

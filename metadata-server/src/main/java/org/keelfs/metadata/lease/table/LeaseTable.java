@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
@@ -41,6 +42,10 @@ public final class LeaseTable {
 
     private final LeaseTableConfig config;
     private final Map<SessionId, LeaseSession> sessions = new LinkedHashMap<>();
+
+    /** Suspensions and evictions that wait for the recall of DIRECT leases ({@link #end}). */
+    private final Map<LeaseSession, Consumer<LeaseEffects>> ending = new LinkedHashMap<>();
+
     private final LeaseQueues queues;
     private final LongSupplier lastEpoch;
     private long lastOrder;
@@ -90,7 +95,7 @@ public final class LeaseTable {
      * {@link #UNPRIVILEGED_RECALL_NS_MAX} by returning other leases.
      */
     public void markUnprivileged(SessionId session) {
-        Objects.requireNonNull(sessions.get(session)).progress.isDistrusted = true;
+        Objects.requireNonNull(sessions.get(session)).progress.isUnprivileged = true;
     }
 
     /**
@@ -244,7 +249,7 @@ public final class LeaseTable {
         LeaseSession s = sessions.get(session);
         if (s != null && !s.evicting) {
             // A condemned mount opens its next session without having restarted.
-            evict(s, s.condemned ? UNRETURNED : why, out);
+            evict(s, s.condemned ? UNRETURNED : why, nowNs, out);
             queues.settle(nowNs, out);
         }
     }
@@ -296,7 +301,10 @@ public final class LeaseTable {
      */
     public void onExpected(SessionId session, LeaseNeed need, long nowNs, LeaseEffects out) {
         LeaseSession s = sessions.get(session);
-        if (s != null && s.isActive() && !queues.hasSuspendedHolder(need.inode())) {
+        if (s != null
+                && s.isActive()
+                && !queues.hasSuspendedHolder(need.inode())
+                && directHolders(need.inode()) == 0) {
             boolean _ = queues.recallFor(s, need, nowNs, out);
         }
     }
@@ -360,14 +368,40 @@ public final class LeaseTable {
         return queues.isGrace() && s != null && s.reclaiming;
     }
 
-    /** Inodes on which the session holds WRITE, at most {@code limit}. */
+    /** Number of sessions that hold DIRECT on this file. */
+    public int directHolders(InodeId file) {
+        return queues.directHolders(file).size();
+    }
+
+    /** Recalls all DIRECT leases of a file. */
+    public void recallDirect(InodeId file, long nowNs, LeaseEffects out) {
+        queues.directHolders(file)
+                .forEach(lease -> queues.recall(lease, LeaseMode.NONE, nowNs, out));
+    }
+
+    /**
+     * Whether the session still holds this grant, and has not been asked to return it. Only such a
+     * grant may be sent in a later task than the one that made it.
+     */
+    public boolean isCurrent(SessionId session, InodeId id, long generation) {
+        return sessions.get(session) instanceof LeaseSession s
+                && s.isActive()
+                && s.leases.get(id) instanceof HeldLease lease
+                && lease.generation == generation
+                && lease.recallKeep == null;
+    }
+
+    /** Inodes on which the session holds WRITE or DIRECT, at most {@code limit}. */
     public List<InodeId> writable(SessionId session, int limit) {
         LeaseSession s = sessions.get(session);
         return s == null
                 ? List.of()
                 : s.leases.entrySet().stream()
                         .filter(e -> e.getKey() instanceof InodeId)
-                        .filter(e -> e.getValue().mode == LeaseMode.WRITE)
+                        .filter(
+                                e ->
+                                        e.getValue().mode == LeaseMode.WRITE
+                                                || e.getValue().mode == LeaseMode.DIRECT)
                         .limit(limit)
                         .map(e -> e.getKey().inode())
                         .toList();
@@ -446,6 +480,7 @@ public final class LeaseTable {
         noteReturn(lease, nowNs);
         HeldLease left = queues.giveBack(lease, how);
         LeaseState state = left == null ? LeaseState.none(id) : left.state();
+        recordEnds(out);
         queues.settle(nowNs, out);
         return state;
     }
@@ -485,7 +520,7 @@ public final class LeaseTable {
         if (queues.isGrace()) {
             for (LeaseSession s : sessions.values()) {
                 if (s.reclaiming && !s.isRecording() && servedNs >= reclaimDeadlineNs(s)) {
-                    expire(s, "it did not reclaim after the metadata server's restart", out);
+                    expire(s, "it did not reclaim after the metadata server's restart", nowNs, out);
                 }
             }
         }
@@ -494,7 +529,7 @@ public final class LeaseTable {
                 continue;
             }
             if (servedNs >= s.livenessDeadlineNs(config)) {
-                expire(s, s.condemned ? UNRETURNED : "it is unreachable", out);
+                expire(s, s.condemned ? UNRETURNED : "it is unreachable", nowNs, out);
             } else if (servedNs >= s.stallDeadlineNs(config)) {
                 // The session learns this at its next renewal. The session may use its leases
                 // until the last one ends.
@@ -537,7 +572,7 @@ public final class LeaseTable {
      */
     private void noteReturn(HeldLease lease, long nowNs) {
         LeaseSession session = lease.session;
-        if (!session.progress.isDistrusted
+        if (!session.progress.isUnprivileged
                 || (lease.recallKeep != null
                         && nowNs - session.oldestRecallNs() < UNPRIVILEGED_RECALL_NS_MAX)) {
             noteProgress(session, nowNs);
@@ -660,6 +695,7 @@ public final class LeaseTable {
         s.condemned = false;
         s.reclaiming = false;
         lastEviction = lastEpoch.getAsLong();
+        queues.breakDirect(s);
         queues.cancelRecalls(s);
         maybeEndGrace();
         queues.settle(nowNs, out);
@@ -694,24 +730,55 @@ public final class LeaseTable {
         }
     }
 
-    private void expire(LeaseSession session, String why, LeaseEffects out) {
+    private void expire(LeaseSession session, String why, long nowNs, LeaseEffects out) {
         if (session.isAt(Suspension.Stage.SUSPENDED)) {
-            evict(session, "it was suspended for 7 days", out);
+            evict(session, "it was suspended for 7 days", nowNs, out);
         } else if (session.suspension.allowed) {
             session.suspension.stage = Suspension.Stage.RECORDING;
-            out.suspend(session.id, why);
-            queues.refuseAll(session, out);
+            end(session, effects -> effects.suspend(session.id, why), nowNs, out);
         } else {
-            evict(session, why, out);
+            evict(session, why, nowNs, out);
         }
     }
 
     // ---- ending ----
 
-    private void evict(LeaseSession session, String why, LeaseEffects out) {
+    private void evict(LeaseSession session, String why, long nowNs, LeaseEffects out) {
         session.evicting = true;
-        out.evict(session.id, why);
+        end(session, effects -> effects.evict(session.id, why), nowNs, out);
+    }
+
+    /**
+     * Has a suspension or an eviction recorded, once no active session shares a DIRECT lease with
+     * this one. Storage nodes check no leases, so the session can still write in the epochs that it
+     * shares with the others. They must all have left those epochs before its file locks can go to
+     * anybody else.
+     */
+    private void end(
+            LeaseSession session, Consumer<LeaseEffects> record, long nowNs, LeaseEffects out) {
+        ending.put(session, record);
+        recallDirectBeside(session, nowNs, out);
+        recordEnds(out);
         queues.refuseAll(session, out);
+    }
+
+    private void recallDirectBeside(LeaseSession session, long nowNs, LeaseEffects out) {
+        for (HeldLease lease : queues.directBeside(session)) {
+            if (!lease.session.isRecording()) {
+                queues.recall(lease, LeaseMode.NONE, nowNs, out);
+            }
+        }
+    }
+
+    private void recordEnds(LeaseEffects out) {
+        for (var each = ending.entrySet().iterator(); each.hasNext(); ) {
+            var next = each.next();
+            if (queues.directBeside(next.getKey()).stream()
+                    .allMatch(lease -> lease.session.isRecording())) {
+                next.getValue().accept(out);
+                each.remove();
+            }
+        }
     }
 
     private void remove(SessionId id, long nowNs, LeaseEffects out) {
@@ -721,7 +788,10 @@ public final class LeaseTable {
         }
         session.evicting = true;
         queues.refuseAll(session, out);
+        ending.remove(session);
+        recallDirectBeside(session, nowNs, out);
         queues.dropAll(session);
+        recordEnds(out);
         maybeEndGrace();
         queues.settle(nowNs, out);
     }
@@ -734,7 +804,7 @@ public final class LeaseTable {
     private long reclaimDeadlineNs(LeaseSession session) {
         return Math.min(
                 restartedNs
-                        + (session.progress.isDistrusted ? 1 : RECLAIM_TERMS_MAX)
+                        + (session.progress.isUnprivileged ? 1 : RECLAIM_TERMS_MAX)
                                 * session.livenessTimeoutNs,
                 session.heardNs + session.livenessTimeoutNs);
     }

@@ -23,8 +23,8 @@ final class LeasedInode {
     final Leasable id;
     final List<HeldLease> holders = new ArrayList<>(1);
 
-    /** Sessions whose commands on this inode are not durable yet, once for each command. */
-    final List<LeaseSession> applying = new ArrayList<>(0);
+    /** The commands on this inode that are not durable yet. */
+    final List<LeaseRequest> applying = new ArrayList<>(0);
 
     /** Waiting requests by {@link LeaseRequest#order}. Other classes must not modify it. */
     NavigableMap<Long, LeaseRequest> queue = NOBODY;
@@ -62,9 +62,15 @@ final class LeasedInode {
             // session may see its own command early only under WRITE, because then no other
             // session can see the older state, even if a failover loses the command until it is
             // resent.
-            case READ -> own.mode == LeaseMode.WRITE || applying.isEmpty();
+            case READ ->
+                    own.mode == LeaseMode.WRITE
+                            || (own.mode == LeaseMode.READ && applying.isEmpty());
+            case PERMISSIONS ->
+                    own.mode == LeaseMode.PERMISSIONS
+                            || ownLeaseSuffices(session, LeaseNeed.Kind.READ);
             case RECALL_WRITER -> true;
-            case WRITE -> own.mode == LeaseMode.WRITE && own.recallKeep == null;
+            case WRITE, DIRECT -> own.mode == kind.mode() && own.recallKeep == null;
+            case RECALL_CACHES -> own.mode == LeaseMode.WRITE || own.mode == LeaseMode.DIRECT;
             case RECALL_OTHERS -> own.mode == LeaseMode.WRITE;
         };
     }
@@ -84,7 +90,23 @@ final class LeasedInode {
                 return true;
             }
         }
-        return !kind.isCommand() && !applying.isEmpty();
+        if (kind.isCommand() || applying.isEmpty()) {
+            return false;
+        }
+        // A shared mode must not wait for the changes that it does not cover, because in a busy
+        // directory there is always one in progress.
+        boolean staysShared =
+                kind.mode().isShared()
+                        && !(of(session) instanceof HeldLease own && !own.mode.isShared());
+        return !staysShared
+                || applying.stream()
+                        .anyMatch(c -> c.kindFor(id.inode()) == LeaseNeed.Kind.RECALL_OTHERS);
+    }
+
+    /** The leases in the mode DIRECT, which are either all leases or none. */
+    List<HeldLease> directHolders() {
+        boolean isDirect = !holders.isEmpty() && holders.getFirst().mode == LeaseMode.DIRECT;
+        return isDirect ? List.copyOf(holders) : List.of();
     }
 
     /** The other sessions for which a waiting request waits here. */
@@ -97,16 +119,20 @@ final class LeasedInode {
         }
         if (blockers.isEmpty()) {
             queue.headMap(waiting.order).values().forEach(first -> blockers.add(first.session.id));
-            applying.forEach(session -> blockers.add(session.id));
+            applying.forEach(command -> blockers.add(command.session.id));
         }
         blockers.remove(waiting.session.id);
         return blockers;
     }
 
     void invariants() {
-        boolean written = holders.stream().anyMatch(lease -> lease.mode == LeaseMode.WRITE);
-        Invariant.check(!written || holders.size() == 1, "WRITE on %s beside another lease", id);
         for (HeldLease lease : holders) {
+            HeldLease first = holders.getFirst();
+            Invariant.check(
+                    lease.equals(first) || lease.mode.isCompatible(first.mode),
+                    "%s on %s beside another lease",
+                    lease.mode,
+                    id);
             Invariant.check(lease.session.leases.containsKey(id), "a lease without a session");
             Invariant.check(
                     (lease.recallKeep != null) == lease.session.recalled.containsKey(id),
