@@ -46,7 +46,9 @@ import picocli.CommandLine.Parameters;
         footer = "%nExample: keelfs trace /mnt/keelfs --duration 10s --summary",
         description = {
             "Prints the FUSE requests and RPCs of a mount, with start and duration.",
-            "Each call is printed when it completes. Ctrl-C stops tracing and prints the"
+            "Each call is printed when it completes. About once a second, a line with 'lease' names"
+                    + " each directory (PERMISSIONS) and file (DIRECT) that this mount shares with"
+                    + " others. Ctrl-C stops tracing and prints the"
                     + " totals. Only root and the owner of the mount may trace it."
         })
 public final class TraceCommand implements Callable<Integer> {

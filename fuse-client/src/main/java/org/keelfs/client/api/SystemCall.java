@@ -22,7 +22,7 @@ public record SystemCall(String registers) {
     /** A thread that has sent a request goes to sleep within this time, even on a busy host. */
     private static final long ASLEEP_NS = 1_000_000_000;
 
-    private static final long POLL_INTERVAL_NS = 100_000;
+    private static final long POLL_NS = 100_000;
 
     private static final int FIELDS = 9;
     private static final int STACK_POINTER_FIELD = 7;
@@ -41,6 +41,18 @@ public record SystemCall(String registers) {
             IS_X86
                     ? Set.of(4, 5, 6, 262, 332, 21, 269, 439, 89, 267, 80, 81, 254, 301, 42, 303)
                     : Set.of(79, 80, 291, 48, 439, 78, 49, 50, 27, 263, 203, 264);
+
+    /**
+     * Calls that take a path and return no attributes: the families of open, mkdir, mknod, link,
+     * symlink, unlink, rmdir, rename, access, readlink, chdir, execve, chmod, chown and utimensat.
+     */
+    private static final Set<Integer> WITHOUT_ATTRIBUTES =
+            IS_X86
+                    ? Set.of(
+                            2, 85, 257, 437, 83, 258, 133, 259, 86, 265, 88, 266, 87, 263, 84, 82,
+                            264, 316, 21, 269, 439, 89, 267, 80, 59, 90, 268, 92, 94, 260, 280)
+                    : Set.of(
+                            56, 437, 34, 33, 37, 36, 35, 38, 276, 48, 439, 78, 49, 221, 53, 54, 88);
 
     /** fstat, getdents, fchmod, fchown, the xattr calls on a descriptor, ioctl and bind. */
     private static final Set<Integer> UNREPEATED =
@@ -74,6 +86,11 @@ public record SystemCall(String registers) {
      * is asleep.
      */
     public static SystemCall of(int thread) {
+        return of(thread, () -> {});
+    }
+
+    /** Like {@link #of(int)}, but calls {@code beforeWait} before each wait. That may throw. */
+    public static SystemCall of(int thread, Runnable beforeWait) {
         Path file = Path.of("/proc/" + thread + "/syscall");
         long beganNs = System.nanoTime();
         try {
@@ -82,7 +99,8 @@ public record SystemCall(String registers) {
                 if (System.nanoTime() - beganNs > ASLEEP_NS) {
                     return UNKNOWN;
                 }
-                LockSupport.parkNanos(POLL_INTERVAL_NS);
+                beforeWait.run();
+                LockSupport.parkNanos(POLL_NS);
                 state = Files.readString(file);
             }
             return new SystemCall(state.strip());
@@ -101,6 +119,11 @@ public record SystemCall(String registers) {
                         && fields[STACK_POINTER_FIELD].length() > "0xffffffff".length()
                 ? Integer.parseInt(fields[0])
                 : -1;
+    }
+
+    /** Whether the call is known to return no attributes of any inode to the application. */
+    public boolean showsNoAttributes() {
+        return WITHOUT_ATTRIBUTES.contains(number());
     }
 
     /** Whether this is rename(2) or one of its variants. */

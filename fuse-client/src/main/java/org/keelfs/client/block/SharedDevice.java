@@ -12,19 +12,14 @@ import java.util.stream.Stream;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
-import org.keelfs.buffer.BudgetExceededException;
-import org.keelfs.buffer.BufferPool;
-import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.client.api.BlockDevice;
 import org.keelfs.client.api.BlockDevice.Extent;
 import org.keelfs.client.data.ChunkKeys;
+import org.keelfs.client.data.JoinedEpochs;
+import org.keelfs.client.data.SharedSectors;
 import org.keelfs.client.pack.PackReader;
-import org.keelfs.client.quorum.RepackedException;
 import org.keelfs.client.quorum.SharedIo;
-import org.keelfs.crypto.SectorCipher;
-import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.FileSize;
-import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
 import org.keelfs.register.StampMap;
 import org.keelfs.register.StampRun;
@@ -40,13 +35,6 @@ final class SharedDevice implements BlockDevice, Attachment {
     private static final Logger LOG = LoggerFactory.getLogger(SharedDevice.class);
 
     private static final int SECTOR = SectorRun.SECTOR_BYTES;
-    private static final int RUN_SECTORS_MAX = 256;
-
-    /**
-     * The memory limit for encrypted sectors in flight, including those still being sent to a slow
-     * replica.
-     */
-    private static final int CIPHERTEXT_BYTES_MAX = 128 << 20;
 
     /** How many chunks are opened before their first use, and how many of them concurrently. */
     private static final int PREPARED_MAX = 1_024;
@@ -67,23 +55,14 @@ final class SharedDevice implements BlockDevice, Attachment {
 
     private final BlockParts parts;
     private final ChunkKeys keys;
+    private final SharedSectors sectors;
+    private final JoinedEpochs epochs;
     private final SharedIo io;
-    private final PackReader packs;
     private final int chunkSectors;
     private final Supplier<DeviceLock> relock;
-    private final SectorCipher cipher = new SectorCipher();
-    private final BufferPool ciphertexts = new BufferPool("shared device", CIPHERTEXT_BYTES_MAX);
     private final AtomicLong size;
     private volatile DeviceLock lock;
     private volatile boolean closed;
-
-    /** Works on the part of a request that lies in one chunk. */
-    private interface RunAction {
-        /**
-         * @param at the byte offset of the run within the request
-         */
-        void run(long chunk, SectorRun run, long at);
-    }
 
     /**
      * @param relock takes the lock again, in a new session
@@ -91,10 +70,14 @@ final class SharedDevice implements BlockDevice, Attachment {
     SharedDevice(BlockParts parts, DeviceLock lock, Supplier<DeviceLock> relock) {
         this.parts = parts;
         this.keys = new ChunkKeys(parts.keys());
-        this.io = parts.io().shared(lock.inode(), keys::newWrapped);
+        var packs = new PackReader(parts.io(), parts.keys(), parts.workers());
+        this.sectors =
+                new SharedSectors(
+                        parts.io(), keys, packs, parts.session().volume().getChunkBytes());
+        this.epochs = sectors.noEpochs(lock.inode());
+        this.io = parts.io().shared(epochs::chunks);
         this.chunkSectors = parts.session().volume().getChunkBytes() / SECTOR;
         this.relock = relock;
-        this.packs = new PackReader(parts.io(), parts.keys(), parts.workers());
         this.size = new AtomicLong(lock.attributes().size());
         this.lock = lock;
     }
@@ -147,92 +130,21 @@ final class SharedDevice implements BlockDevice, Attachment {
         return SECTOR;
     }
 
-    private void forEachRun(long offset, long length, int sectorsMax, RunAction action) {
-        if (offset % SECTOR != 0 || length % SECTOR != 0) {
-            throw new FsException(Errno.EINVAL, "a shared device takes whole sectors only");
-        }
-        for (long at = 0; at < length; ) {
-            if (Thread.currentThread().isInterrupted()) {
-                throw new FsException(Errno.EINTR, "the request was given up");
-            }
-            long sector = (offset + at) / SECTOR;
-            int first = (int) (sector % chunkSectors);
-            int count =
-                    (int)
-                            Math.min(
-                                    (length - at) / SECTOR,
-                                    Math.min(sectorsMax, chunkSectors - first));
-            action.run(sector / chunkSectors, new SectorRun(first, count), at);
-            at += (long) count * SECTOR;
-        }
-    }
-
-    private static ByteBuffer part(ByteBuffer all, SectorRun run, long at) {
-        return all.slice(all.position() + (int) at, run.count() * SECTOR);
-    }
-
     @Override
     public void read(long offset, ByteBuffer target) {
-        forEachRun(
-                offset,
-                target.remaining(),
-                RUN_SECTORS_MAX,
-                (chunk, run, at) -> {
-                    readRun(chunk, run, part(target, run, at));
-                });
-    }
-
-    /**
-     * Reads a run. A failed read is retried if there is a newer key generation, because another
-     * member of the volume may write under a generation that this client lacks.
-     */
-    private void readRun(long chunk, SectorRun run, ByteBuffer target) {
-        while (true) {
-            int generation = keys.volume().generation();
-            var plain = new PlainRun(cipher, keys, run, target);
-            try {
-                long pack = io.read(chunk, run, plain);
-                if (pack != 0) {
-                    plain.readRest(packs, new ChunkPosition(lock.inode(), chunk), pack);
-                }
-                plain.zeroTheRest();
-                return;
-            } catch (RepackedException _) {
-                LOG.debug("Chunk {} has another pack, and is read again", chunk);
-            } catch (FsException e) {
-                if (e.errno() != Errno.EIO || !keys.volume().hasLaterThan(generation)) {
-                    throw e;
-                }
-            }
-        }
+        sectors.read(() -> epochs, lock.inode(), offset, target);
     }
 
     @Override
     public void write(long offset, ByteBuffer source) {
-        forEachRun(
-                offset,
-                source.remaining(),
-                RUN_SECTORS_MAX,
-                (index, run, at) -> {
-                    awaitNewestKeys();
-                    var plain = new PlainRun(cipher, keys, run, part(source, run, at));
-                    PayloadBuffer stored = allocate(run);
-                    try {
-                        io.write(
-                                index,
-                                run,
-                                chunk -> timestamp -> plain.encrypt(chunk, timestamp, stored));
-                    } finally {
-                        stored.release();
-                    }
-                });
+        sectors.write(this::epochsForWriting, offset, source, _ -> {});
     }
 
     /**
      * In a private volume, blocks while the session's term has expired. A revocation does not wait
      * for such a session, so its keys may be outdated.
      */
-    private void awaitNewestKeys() {
+    private JoinedEpochs epochsForWriting() {
         while (keys.volume().isPrivate() && parts.session().leasesLeftNs() == 0) {
             parts.session().requireAdmitted();
             if (closed || Thread.currentThread().isInterrupted()) {
@@ -240,24 +152,12 @@ final class SharedDevice implements BlockDevice, Attachment {
             }
             LockSupport.parkNanos(TERM_POLL_NS);
         }
-    }
-
-    private PayloadBuffer allocate(SectorRun run) {
-        while (true) {
-            try {
-                return ciphertexts.allocate(run.count() * Payload.STORED_SECTOR_BYTES, SIZE_MS);
-            } catch (BudgetExceededException _) {
-                LOG.debug("A write waits for a send buffer");
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-                throw new FsException(Errno.EINTR, "the request was given up", e);
-            }
-        }
+        return epochs;
     }
 
     @Override
     public void trim(long offset, long length) {
-        forEachRun(offset, length, chunkSectors, (chunk, run, _) -> io.trim(chunk, run));
+        sectors.forEachRun(offset, length, chunkSectors, (chunk, run, _) -> io.trim(chunk, run));
     }
 
     @Override
@@ -274,7 +174,7 @@ final class SharedDevice implements BlockDevice, Attachment {
     public List<Extent> extents(long offset, long length) {
         var extents = new ArrayList<Extent>();
         long mapped = Math.min(length, (long) MAPPED_MAX * chunkSectors * SECTOR);
-        forEachRun(
+        sectors.forEachRun(
                 offset,
                 mapped,
                 chunkSectors,

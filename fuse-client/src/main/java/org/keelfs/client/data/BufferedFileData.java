@@ -59,6 +59,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
     private final WriteBuffer writeBuffer;
     private final RangeEraser eraser;
     private final DataSeeker seeker;
+    private final SharedSectors shared;
     private final DataStatistics statistics;
     private final ScheduledFuture<?> ticker;
 
@@ -111,9 +112,15 @@ public final class BufferedFileData implements FileData, AutoCloseable {
         var chunks = new ChunkMap(parts);
         this.eraser = new RangeEraser(parts, chunks, fetcher, writeBuffer, dirtyPermits);
         this.seeker = new DataSeeker(parts, chunks);
+        this.shared = new SharedSectors(io, parts.keys(), parts.packs(), config.chunkBytes());
         long tickMs = Math.max(1, Math.min(TICK_MS, config.dirtyAgeMs() / 4));
         this.ticker =
                 timer.scheduleWithFixedDelay(this::onTick, tickMs, tickMs, TimeUnit.MILLISECONDS);
+    }
+
+    @Override
+    public SharedSectors shared() {
+        return shared;
     }
 
     public DataStatistics statistics() {

@@ -41,6 +41,9 @@ public interface FileData {
      */
     boolean write(InodeId inode, long offset, ByteBuffer source, long sizeBefore, boolean mayBlock);
 
+    /** Returns the data path for files under a DIRECT lease, which bypasses all buffers. */
+    SharedSectors shared();
+
     /**
      * Makes everything written before this call durable at a majority of replicas. Throws the
      * failure of a write-back whose data is still in doubt or lost, unless {@link #markDeleted} was

@@ -24,10 +24,10 @@ import org.slf4j.LoggerFactory;
  * mkdir(2) or O_EXCL looks like any other new entry, and it excludes other hosts only once the
  * server has it.
  *
- * <p>Busy mounts that share a directory take turns in time slices. If a time slice contains only a
- * few changes, the server could have handled them with fewer messages, so after such time slices
- * the mount stops taking over the directory for a while. Guarded by itself; the lock is never held
- * while waiting.
+ * <p>If several mounts change a directory, the server shares it and decides all changes
+ * (docs/design/sharing.md). Only an application in a tight loop makes its mount take over such a
+ * directory, after which the mounts take turns in time slices. Guarded by itself; the lock is never
+ * held while waiting.
  */
 public final class DirectoryDelegation {
     private static final Logger LOG = LoggerFactory.getLogger(DirectoryDelegation.class);
@@ -57,21 +57,9 @@ public final class DirectoryDelegation {
     private static final long LOOKUP_AFTER_CHANGE_NS = 50_000_000;
 
     /**
-     * A time slice with fewer changes than this is called short, because it was not worth the cost
-     * of transferring the lease.
+     * After the server has refused to hand over a shared directory, it counts as shared so long.
      */
-    private static final int CHANGES_MIN = 4;
-
-    /**
-     * How many consecutive short time slices are tolerated without a pause. The first ones are
-     * short until the server has noticed the contention.
-     */
-    private static final int SHORT_TIME_SLICES_FREE = 4;
-
-    /** The first pause. It doubles with each further short time slice, up to 1.28 s. */
-    private static final long PAUSE_NS = 10_000_000;
-
-    private static final int DOUBLINGS_MAX = 7;
+    private static final long REFUSED_NS = 1_000_000_000;
 
     /** Directories remembered; about 100 bytes each. */
     private static final int REMEMBERED_MAX = 10_000;
@@ -79,16 +67,15 @@ public final class DirectoryDelegation {
     /** Changes and time slices of this mount in one directory. */
     private static final class Seen {
         long lastChangeNs = Long.MIN_VALUE / 2;
-        long pauseEndNs = Long.MIN_VALUE / 2;
+
+        /** When the server last refused the WRITE lease because the directory is shared. */
+        long refusedNs = Long.MIN_VALUE / 2;
 
         /** Changes that the server must still decide before the mount may. */
         int commitsLeft;
 
-        int changesInTimeSlice;
-        int shortTimeSlices;
-
         /** Another mount has taken the directory away from this one. */
-        boolean shared;
+        boolean takesTurns;
     }
 
     /** The removals that a thread has made since its last other change or pause. */
@@ -101,6 +88,8 @@ public final class DirectoryDelegation {
     private final Map<InodeId, Seen> seen = BoundedMap.fifo(REMEMBERED_MAX);
 
     private final Map<Integer, Streak> removalsByThread = BoundedMap.fifo(REMEMBERED_MAX);
+
+    private final TightLoops loops = new TightLoops();
 
     public DirectoryDelegation(
             Leases leases, NamespaceWriter writer, DirectoryOperations directories) {
@@ -217,25 +206,48 @@ public final class DirectoryDelegation {
         s.commitsLeft = 0;
     }
 
-    /** Whether another mount keeps taking the directory after a few changes of this one. */
-    public synchronized boolean isWatched(InodeId directory) {
+    /**
+     * Returns whether the server shares this directory with other mounts. A mount that alone
+     * changes it keeps its READ lease, and knows this only from a refused takeover.
+     */
+    public boolean isShared(InodeId directory) {
+        return leases.isSharedDirectory(directory) || wasRefused(directory);
+    }
+
+    private synchronized boolean wasRefused(InodeId directory) {
         return seen.get(directory) instanceof Seen s
-                && s.shortTimeSlices > SHORT_TIME_SLICES_FREE
-                && System.nanoTime() - s.pauseEndNs < 0;
+                && System.nanoTime() - s.refusedNs < REFUSED_NS;
+    }
+
+    private synchronized void onRefused(InodeId directory) {
+        seen.computeIfAbsent(directory, _ -> new Seen()).refusedNs = System.nanoTime();
+    }
+
+    /** Notes that a change or a stat(2) has had its reply from the server. */
+    public void afterCall(Call call, InodeId directory) {
+        if (isShared(directory)) {
+            loops.onWaited(call.pid(), System.nanoTime());
+        }
+    }
+
+    /**
+     * Notes that the caller does more than wait for directories, so that it is in no tight loop.
+     */
+    public void onOtherWork(Call call) {
+        loops.onOtherWork(call.pid());
     }
 
     private void beforeChange(Call call, InodeId directory) {
-
-        boolean owned = directories.isOwned(directory);
-        if (!owned) {
+        if (!directories.isOwned(directory)) {
             call.beforeWait(WaitRank.OTHER_MOUNT);
-            owned = isDue(directory, TOGETHER_NS, false) && takeOver(call, directory);
+            boolean isShared = isShared(directory);
+            if (isShared ? loops.isLooping(call.pid()) : isDue(directory, TOGETHER_NS, false)) {
+                takeOver(call, directory, isShared);
+            }
         }
         leases.expectUse(directory, NEXT_CHANGE_NS);
         synchronized (this) {
-            Seen s = seen.computeIfAbsent(directory, _ -> new Seen());
-            s.lastChangeNs = System.nanoTime();
-            s.changesInTimeSlice += owned ? 1 : 0;
+            seen.computeIfAbsent(directory, _ -> new Seen()).lastChangeNs = System.nanoTime();
         }
     }
 
@@ -245,36 +257,46 @@ public final class DirectoryDelegation {
      * so a mount that takes turns with others requests WRITE here instead.
      */
     public void beforeLook(Call call, InodeId directory) {
-        if (!leases.covers(directory, LeaseMode.READ)
+        loops.onRequest(call.pid(), System.nanoTime());
+        if (!leases.covers(directory, LeaseMode.PERMISSIONS)
                 && isDue(directory, LOOKUP_AFTER_CHANGE_NS, true)) {
             call.beforeWait(WaitRank.OTHER_MOUNT);
-            boolean _ = takeOver(call, directory);
+            takeOver(call, directory, false);
+        }
+    }
+
+    /**
+     * Prepares for a stat(2) that the server would have to serve, because the directory is shared.
+     * A thread in a tight loop gets a READ lease instead, which serves many calls until its recall.
+     */
+    public void beforeStat(Call call, InodeId directory) {
+        if (leases.isSharedDirectory(directory) && loops.isLooping(call.pid())) {
+            directories.access().use(call, directory, LeaseMode.READ, false).close();
         }
     }
 
     private synchronized boolean isDue(
-            InodeId directory, long changedWithinNs, boolean onlyIfShared) {
+            InodeId directory, long changedWithinNs, boolean onlyInTurns) {
         Seen s = seen.get(directory);
-        long now = System.nanoTime();
         return s != null
-                && ((s.shared && s.commitsLeft == 0) || !onlyIfShared)
-                && now - s.lastChangeNs <= changedWithinNs
-                && now - s.pauseEndNs >= 0;
+                && ((s.takesTurns && s.commitsLeft == 0) || !onlyInTurns)
+                && System.nanoTime() - s.lastChangeNs <= changedWithinNs;
     }
 
-    private boolean takeOver(Call call, InodeId directory) {
+    private void takeOver(Call call, InodeId directory, boolean insists) {
         if (directories.isKnownRefused(call, directory)) {
-            return false;
+            return;
         }
         try {
-            directories.own(call, directory);
-            return true;
+            directories.own(call, directory, insists);
         } catch (FsException e) {
             if (e.errno() == Errno.EIO || e.errno() == Errno.EINTR) {
                 throw e; // This call has run out of time.
             }
+            if (e.errno() == Errno.EAGAIN) {
+                onRefused(directory);
+            }
             LOG.debug("{}: no directory delegation: {}", directory, e.getMessage());
-            return false;
         } finally {
             leases.expectUse(directory, NEXT_CHANGE_NS);
         }
@@ -284,21 +306,8 @@ public final class DirectoryDelegation {
      * Records that the mount is returning a lease. The return of a WRITE lease ends a time slice.
      */
     public synchronized void onReturned(InodeId inode, LeaseMode held) {
-        Seen s = held == LeaseMode.WRITE ? seen.get(inode) : null;
-        if (s == null) {
-            return;
-        }
-        s.shared = true;
-        s.shortTimeSlices =
-                s.changesInTimeSlice >= CHANGES_MIN
-                        ? 0
-                        : Math.min(
-                                s.shortTimeSlices + 1, SHORT_TIME_SLICES_FREE + DOUBLINGS_MAX + 1);
-        s.changesInTimeSlice = 0;
-        if (s.shortTimeSlices > SHORT_TIME_SLICES_FREE) {
-            s.pauseEndNs =
-                    System.nanoTime()
-                            + (PAUSE_NS << (s.shortTimeSlices - SHORT_TIME_SLICES_FREE - 1));
+        if (held == LeaseMode.WRITE && seen.get(inode) instanceof Seen s) {
+            s.takesTurns = true;
         }
     }
 }

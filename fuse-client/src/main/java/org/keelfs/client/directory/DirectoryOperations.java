@@ -25,13 +25,16 @@ import org.keelfs.client.inode.InodeReader;
 import org.keelfs.client.inode.InodeUse;
 import org.keelfs.client.kernel.KernelNames;
 import org.keelfs.client.kernel.MovedFiles;
+import org.keelfs.client.lease.LeaseOptions;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.meta.NamespaceClient;
+import org.keelfs.client.namespace.CoveredNames;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.namespace.EntryName;
 import org.keelfs.namespace.Modes;
 import org.keelfs.wire.proto.MetadataProto.DirectoryEntry;
 import org.keelfs.wire.proto.MetadataProto.ReadDirectoryReply;
@@ -74,6 +77,7 @@ public final class DirectoryOperations {
     private final MovedFiles moved;
     private final InodeReader reader;
     private final InodeAccess access;
+    private final CoveredNames covered;
 
     public DirectoryOperations(
             Leases leases,
@@ -83,7 +87,9 @@ public final class DirectoryOperations {
             KernelNames kernelNames,
             MovedFiles moved,
             InodeReader reader,
-            InodeAccess access) {
+            InodeAccess access,
+            CoveredNames covered) {
+        this.covered = covered;
         this.leases = leases;
         this.cache = cache;
 
@@ -100,7 +106,7 @@ public final class DirectoryOperations {
     }
 
     public Opened open(Call call, InodeId inode) {
-        if (!reader.attributes(call, inode).isDirectory()) {
+        if (!reader.permissions(call, inode).isDirectory()) {
             throw new FsException(Errno.ENOTDIR);
         }
         try (FileState state = access.lock(call, inode)) {
@@ -260,11 +266,10 @@ public final class DirectoryOperations {
             ReadDirectoryReply reply) {
         leases.onGrant(reply.getLease(), () -> learnNames(cached, ticket, after, reply));
         for (DirectoryEntry entry : reply.getEntriesList()) {
-            learnInode(entry);
-            cache.sawAt(
-                    new InodeId(entry.getInode()),
-                    directory,
-                    Name.of(entry.getName().toByteArray()));
+            var inode = new InodeId(entry.getInode());
+            Name name = Name.of(entry.getName().toByteArray());
+            learnInode(entry, () -> covered.learn(new EntryName(directory, name), inode));
+            cache.sawAt(inode, directory, name);
         }
     }
 
@@ -331,9 +336,14 @@ public final class DirectoryOperations {
         return reader.isKnownRefused(call, directory, Modes.READ | Modes.WRITE | Modes.EXECUTE);
     }
 
-    /** Acquires the WRITE lease of a directory, and reads its ACLs and entries. */
-    void own(Call call, InodeId directory) {
-        try (InodeUse _ = access.use(call, directory, LeaseMode.WRITE, false)) {
+    /**
+     * Acquires the WRITE lease of a directory, and reads its ACLs and entries.
+     *
+     * @param insists whether to take even a shared directory; if not, that fails with EAGAIN
+     */
+    void own(Call call, InodeId directory, boolean insists) {
+        LeaseOptions options = insists ? LeaseOptions.NONE : LeaseOptions.UNLESS_SHARED;
+        try (InodeUse _ = access.use(call, directory, LeaseMode.WRITE, false, options)) {
             leases.expectUse(directory, LOAD_NS);
         }
         var _ = reader.xattrs(call, directory);
@@ -368,7 +378,7 @@ public final class DirectoryOperations {
         }
     }
 
-    private void learnInode(DirectoryEntry e) {
+    private void learnInode(DirectoryEntry e, Runnable onLeased) {
         if (e.hasAttributes() && e.hasLease()) {
             reader.learn(
                     e.getLease(),
@@ -377,7 +387,8 @@ public final class DirectoryOperations {
                                     e.getAttributes(),
                                     e.getXattrsList(),
                                     e.getXattrsComplete(),
-                                    e.getSymlinkTarget()));
+                                    e.getSymlinkTarget()),
+                    onLeased);
         }
     }
 

@@ -129,6 +129,14 @@ public final class FileState implements AutoCloseable {
         return unpin;
     }
 
+    /**
+     * Whether even reading needs the WRITE lease, because the file is open for writing and the
+     * kernel may have pages of it (docs/design/leases.md). Any thread.
+     */
+    public boolean needsWriteToRead() {
+        return pages.mayExist() && handles.fillsOnlyUnderWrite();
+    }
+
     /** Whether a mapped page may have changes that the kernel has not sent yet. Any thread. */
     public boolean mayHaveDirtyPages() {
         return pages.areMapped() || (handles.isOpenForWriting() && pages.fills() > 0);

@@ -42,7 +42,7 @@ public final class HandlePrefetcher {
         if (written == null) {
             return;
         }
-        if (leases.holds(inode, LeaseMode.WRITE)) {
+        if (leases.holds(inode, LeaseMode.WRITE) || leases.holds(inode, LeaseMode.DIRECT)) {
             written.prefetchUnused = false;
             return;
         }

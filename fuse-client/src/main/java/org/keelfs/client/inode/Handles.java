@@ -53,6 +53,11 @@ public final class Handles {
             this.errorsSeen = errorsSeen;
         }
 
+        /** Whether the handle was opened with O_DIRECT. */
+        public boolean hasDirectFlag() {
+            return (flags & OpenFlags.DIRECT) != 0;
+        }
+
         public boolean isWritable() {
             return (flags & OpenFlags.ACCESS_MASK) != OpenFlags.READ_ONLY;
         }

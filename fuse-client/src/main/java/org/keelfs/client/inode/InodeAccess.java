@@ -11,6 +11,7 @@ import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.kernel.KernelPages;
 import org.keelfs.client.lease.AwaitedUse;
+import org.keelfs.client.lease.LeaseOptions;
 import org.keelfs.client.lease.LeaseUse;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.lease.LeaseMode;
@@ -75,11 +76,17 @@ public final class InodeAccess {
      * @throws FsException ESTALE if the inode is gone, EIO at the deadline
      */
     public InodeUse use(Call call, InodeId inode, LeaseMode least, boolean kernelIo) {
+        return use(call, inode, least, kernelIo, LeaseOptions.NONE);
+    }
+
+    /** Starts using a lease, for a caller that can cope with an inode in a shared mode. */
+    public InodeUse use(
+            Call call, InodeId inode, LeaseMode least, boolean kernelIo, LeaseOptions options) {
         LockOrder.beforeWait(WaitRank.OTHER_MOUNT);
-        LeaseUse held = leases.tryUse(inode, needed(inode, least), kernelIo);
+        LeaseUse held = leases.tryUse(inode, needed(inode, least), kernelIo, options);
         return held != null
                 ? new InodeUse(inode, held, reader)
-                : use(call, inode, least, () -> kernelIo);
+                : acquire(call, inode, least, () -> kernelIo, options);
     }
 
     /**
@@ -87,10 +94,20 @@ public final class InodeAccess {
      * while it waits for the lease.
      */
     public InodeUse use(Call call, InodeId inode, LeaseMode least, BooleanSupplier kernelIo) {
+        return acquire(call, inode, least, kernelIo, LeaseOptions.NONE);
+    }
+
+    private InodeUse acquire(
+            Call call,
+            InodeId inode,
+            LeaseMode least,
+            BooleanSupplier kernelIo,
+            LeaseOptions options) {
         call.beforeWait(WaitRank.OTHER_MOUNT);
         return new InodeUse(
                 inode,
-                leases.use(inode, () -> needed(inode, least), kernelIo, reader::onAcquired),
+                leases.use(
+                        inode, () -> needed(inode, least), kernelIo, options, reader::onAcquired),
                 reader);
     }
 
@@ -119,13 +136,12 @@ public final class InodeAccess {
     }
 
     /**
-     * Returns the lease mode to request, which is always WRITE for a file that is open for writing
-     * (DESIGN, "Leases"). Under a READ lease, a page fault would wait for WRITE with its page
-     * locked, while the recall would wait for that page.
+     * Returns the lease mode to request, which is WRITE instead of READ for a file whose pages
+     * applications could modify ({@link FileState#needsWriteToRead}).
      */
     private LeaseMode needed(InodeId inode, LeaseMode least) {
-        FileState state = states.ifPresent(inode);
-        return state != null && state.handles.isOpenForWriting() ? LeaseMode.WRITE : least;
+        FileState state = least == LeaseMode.READ ? states.ifPresent(inode) : null;
+        return state != null && state.needsWriteToRead() ? LeaseMode.WRITE : least;
     }
 
     /**

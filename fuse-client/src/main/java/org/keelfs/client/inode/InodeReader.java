@@ -48,6 +48,7 @@ public final class InodeReader {
     private final FileStates states;
     private final NamespaceClient namespace;
     private final KernelNames kernelNames;
+    private final SharedInodes shared;
 
     public InodeReader(
             Leases leases,
@@ -64,6 +65,23 @@ public final class InodeReader {
         this.states = states;
         this.namespace = namespace;
         this.kernelNames = kernelNames;
+        this.shared = new SharedInodes(leases, data);
+    }
+
+    /** What the mount has cached under leases in a shared mode. */
+    public SharedInodes shared() {
+        return shared;
+    }
+
+    /**
+     * Returns attributes of which only the type, mode, owner and flags are certain to be current.
+     * For an inode in a shared mode this saves a round trip.
+     */
+    public Attributes permissions(Call call, InodeId inode) {
+        LockOrder.beforeWait(WaitRank.OTHER_MOUNT);
+        return shared.cached(inode) instanceof CachedInode known
+                ? known.attributes()
+                : attributes(call, inode);
     }
 
     /**
@@ -188,7 +206,8 @@ public final class InodeReader {
             long validNs = mayKeep ? leases.kernelMayKeepNs(inode) : 0;
             return validNs > 0 && isNewest(attributes) ? validNs : 0;
         }
-        return kernelNames.areUsable(inode) ? leases.coveredNs(inode) : 0;
+        long validNs = kernelNames.areUsable(inode) ? leases.coveredNs(inode) : 0;
+        return validNs > 0 && isNewest(attributes) ? validNs : 0;
     }
 
     /**
@@ -229,6 +248,7 @@ public final class InodeReader {
     public Map<Name, byte[]> xattrs(Call call, InodeId inode) {
         LockOrder.beforeWait(WaitRank.OTHER_MOUNT);
         CachedInode known = cached(inode);
+        known = known == null ? shared.cached(inode) : known;
         Map<Name, byte[]> xattrs = known == null ? null : known.xattrs();
         if (xattrs == null && known == null && cache.removed(inode) != null) {
             return Map.of();
@@ -278,8 +298,22 @@ public final class InodeReader {
      * Caches an inode if this mount accepts the lease that came with it. Runs on the event loop.
      */
     public void learn(LeaseGrant grant, Supplier<CachedInode> answer) {
+        learn(grant, answer, () -> {});
+    }
+
+    /**
+     * Like {@link #learn(LeaseGrant, Supplier)}.
+     *
+     * @param onAccepted runs after that, before any later recall. Must not wait.
+     */
+    public void learn(LeaseGrant grant, Supplier<CachedInode> answer, Runnable onAccepted) {
         if (!isUnaskedBesideWriters(grant)) {
-            leases.onGrant(grant, () -> keepSettled(grant, answer.get()));
+            leases.onGrantOfAnyMode(
+                    grant,
+                    () -> {
+                        keepSettled(grant, answer.get());
+                        onAccepted.run();
+                    });
         }
     }
 
@@ -288,7 +322,13 @@ public final class InodeReader {
      * not yet received.
      */
     private void keepSettled(LeaseGrant grant, CachedInode fetched) {
-        if (writer.isPending(fetched.attributes().inode())) {
+        InodeId inode = fetched.attributes().inode();
+        if (leases.holds(inode, LeaseMode.WRITE)) {
+            writer.names().onWriteAcquired();
+        }
+        if (!leases.holds(inode, LeaseMode.READ)) {
+            shared.learn(fetched);
+        } else if (writer.isPending(inode)) {
             resume(grant, fetched.attributes());
             if (cache.inode(fetched.attributes().inode()) != null) {
                 own(grant, fetched.attributes());
@@ -299,17 +339,17 @@ public final class InodeReader {
     }
 
     /**
-     * Returns whether this is an unrequested lease on a file that is open for writing on this
-     * mount. For such a file the mount accepts only the WRITE lease that it has requested (DESIGN,
-     * "Leases"). A WRITE request from the kernel keeps a page locked while it waits for its own
-     * grant, and the recall of the unrequested lease would wait for that page.
+     * Returns whether this is an unrequested lease on a file whose pages applications on this mount
+     * could modify. For such a file the mount accepts only the WRITE lease that it has requested
+     * (DESIGN, "Leases"). A WRITE request from the kernel keeps a page locked while it waits for
+     * its own grant, and the recall of the unrequested lease would wait for that page.
      */
     private boolean isUnaskedBesideWriters(LeaseGrant grant) {
         var inode = new InodeId(grant.getInode());
         FileState state = states.ifPresent(inode);
         boolean read = grant.getMode() == org.keelfs.wire.proto.MetadataProto.LeaseMode.READ;
         return state != null
-                && state.handles.isOpenForWriting()
+                && state.needsWriteToRead()
                 && (read || !leases.holds(inode, LeaseMode.WRITE));
     }
 

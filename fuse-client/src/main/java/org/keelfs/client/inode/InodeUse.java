@@ -15,6 +15,7 @@ public final class InodeUse implements AutoCloseable {
     private final InodeId inode;
     private final LeaseUse lease;
     private final InodeReader reader;
+    private boolean closed;
 
     InodeUse(InodeId inode, LeaseUse lease, InodeReader reader) {
         this.inode = inode;
@@ -27,6 +28,11 @@ public final class InodeUse implements AutoCloseable {
         return inode;
     }
 
+    /** Whether the lease has the mode DIRECT. Only a caller that has accepted it can get it. */
+    public boolean isDirect() {
+        return lease.isDirect();
+    }
+
     /**
      * Returns the current attributes. If they are not cached, they are fetched from the server,
      * which replies to a lease holder immediately.
@@ -34,12 +40,18 @@ public final class InodeUse implements AutoCloseable {
      * @throws org.keelfs.base.FsException ESTALE if the inode is gone
      */
     public Attributes attributes(Call call) {
-        return reader.underLease(call, inode);
+        return isDirect() && reader.shared().file(inode) instanceof DirectFile file
+                ? file.inode.attributes()
+                : reader.underLease(call, inode);
     }
 
+    /** Ends the use. Does nothing the second time. */
     @Override
     public void close() {
-        LockOrder.onReleased(WaitRank.LEASE, 0);
-        lease.close();
+        if (!closed) {
+            closed = true;
+            LockOrder.onReleased(WaitRank.LEASE, 0);
+            lease.close();
+        }
     }
 }

@@ -13,6 +13,10 @@ import org.keelfs.base.WaitRank;
 public final class OpenHandles {
     private volatile int all;
     private volatile int writable;
+
+    /** Requests that are filling pages, and began while the file was open for writing. */
+    private int fillsBesideWriters;
+
     private volatile boolean pinned;
     private volatile boolean pinAcknowledged;
     private volatile boolean gone;
@@ -102,6 +106,29 @@ public final class OpenHandles {
 
     public boolean isOpenForWriting() {
         return writable > 0;
+    }
+
+    /**
+     * Announces that the kernel is waiting for a page. If the result is true, the request needs the
+     * WRITE lease, and the caller must call {@link #endFillBesideWriters}.
+     */
+    public synchronized boolean beginFillBesideWriters() {
+        boolean beside = fillsOnlyUnderWrite();
+        fillsBesideWriters += beside ? 1 : 0;
+        return beside;
+    }
+
+    public synchronized void endFillBesideWriters() {
+        fillsBesideWriters--;
+    }
+
+    /**
+     * Whether the kernel's pages may be filled only under WRITE, because applications could modify
+     * them unnoticed. This outlasts the last writable handle for as long as a request that began
+     * before its release may be waiting for that lease.
+     */
+    public synchronized boolean fillsOnlyUnderWrite() {
+        return writable > 0 || fillsBesideWriters > 0;
     }
 
     public boolean isPinned() {

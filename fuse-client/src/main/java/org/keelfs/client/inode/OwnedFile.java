@@ -47,6 +47,11 @@ public final class OwnedFile {
         this.isMadeHere = isMadeHere;
     }
 
+    /** Returns the modification time, in nanoseconds since 1970. */
+    public long mtimeNs() {
+        return mtimeNs;
+    }
+
     /** Returns the size in bytes. May be called from any thread. */
     public long size() {
         return size;

@@ -58,6 +58,8 @@ public final class KernelAttributes {
      */
     private record CachedAppend(long end, long atNs, int thread, BooleanSupplier isApplied) {}
 
+    public final KernelMtime mtime = new KernelMtime();
+
     private final KernelPages pages;
     private final AtomicReference<KernelView> view = new AtomicReference<>(KernelView.unknown());
     private volatile BooleanSupplier isUnchangedSinceOpen = () -> false;

@@ -52,6 +52,16 @@ public record RootedKernelCache(KernelCache kernel, UnaryOperator<InodeId> nodei
     }
 
     @Override
+    public boolean checksOnlyPermissions(int thread, Runnable beforeWait) {
+        return kernel.checksOnlyPermissions(thread, beforeWait);
+    }
+
+    @Override
+    public boolean obeysTimeouts() {
+        return kernel.obeysTimeouts();
+    }
+
+    @Override
     public BooleanSupplier watchReply() {
         return kernel.watchReply();
     }

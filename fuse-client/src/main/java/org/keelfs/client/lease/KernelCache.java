@@ -52,6 +52,25 @@ public interface KernelCache {
     }
 
     /**
+     * Returns whether the kernel asks for the attributes of an inode only to check permissions,
+     * because the thread's system call shows no attributes to the application. False if that is not
+     * known.
+     *
+     * @param beforeWait called before waiting for the thread to fall asleep, and may throw
+     */
+    default boolean checksOnlyPermissions(int thread, Runnable beforeWait) {
+        return false;
+    }
+
+    /**
+     * Returns whether applications see the attributes in the reply to a lookup only for as long as
+     * that reply allows them to be cached. Linux asks again before it shows expired attributes.
+     */
+    default boolean obeysTimeouts() {
+        return false;
+    }
+
+    /**
      * Returns a test of whether the kernel has applied the reply to the request that the current
      * thread is serving: a write, or any request that may wait. Any thread may call the test, which
      * never waits.

@@ -38,10 +38,20 @@ final class KernelInvalidation {
             LeaseEntry entry,
             LeaseMode keep) {
         long servedBefore = entry.ioWhileRecalled();
+        boolean besideWriters = target.fillsOnlyUnderWrite(inode);
+        if (besideWriters && entry.holder.mode() == LeaseMode.READ) {
+            // No page was filled under this lease, and none may be waited for: the first fault of a
+            // mapping keeps its page locked until it has WRITE.
+            if (entry.kernelMayKeep) {
+                entry.kernelMayKeep = false;
+                drop(entry, () -> kernel.invalidateAttributes(inode));
+            }
+            return;
+        }
         // The order matters, because a closing handle first sets kernelMayKeep and only then stops
         // being counted as open.
         boolean kept = target.mayFillPages(inode) || entry.kernelMayKeep;
-        if (keep != LeaseMode.NONE) {
+        if (keep != LeaseMode.NONE && !besideWriters) {
             if (kept) {
                 drop(entry, () -> kernel.invalidateAttributes(inode));
             }

@@ -167,6 +167,24 @@ final class LeaseEntry implements AutoCloseable {
         return kernelIo ? this::endIo : this::endCall;
     }
 
+    /** Uses the lease if its mode is enough, or is DIRECT and the options accept that. */
+    @Nullable LeaseUse tryUse(LeaseMode needed, boolean kernelIo, LeaseOptions options) {
+        boolean direct = options.acceptsDirect() && holder.tryUse(LeaseMode.DIRECT, false);
+        return direct ? new DirectUse() : tryUse(needed, kernelIo);
+    }
+
+    private final class DirectUse implements LeaseUse {
+        @Override
+        public boolean isDirect() {
+            return true;
+        }
+
+        @Override
+        public void close() {
+            endCall();
+        }
+    }
+
     /**
      * Starts a brief read of cached state, or returns null if {@link LeaseHolder#tryLook} refuses
      * it.
@@ -278,6 +296,7 @@ final class LeaseEntry implements AutoCloseable {
     boolean onRecall(long generation, LeaseMode keep, @Nullable Slice earned) {
         boolean begins = holder.onRecall(generation, keep);
         if (begins
+                && !holder.mode().isShared()
                 && (earned == null
                         ? keep == LeaseMode.NONE
                                 && holder.mode() == LeaseMode.WRITE
@@ -385,7 +404,8 @@ final class LeaseEntry implements AutoCloseable {
     }
 
     void noteContended(LeaseGrant grant) {
-        contendedNs = grant.getContended() ? System.nanoTime() | 1 : 0;
+        boolean contended = grant.getContended() || holder.mode() == LeaseMode.DIRECT;
+        contendedNs = contended ? System.nanoTime() | 1 : 0;
     }
 
     boolean isContended() {

@@ -106,7 +106,38 @@ public final class LeaseReturns {
      * begun continue.
      */
     public void reclaimAll(RestartedServer server) {
+        dropShared();
         new LeaseReclaim(session, entries, this, server).run();
+    }
+
+    /**
+     * Gives up all leases in a shared mode, as a restart of the server and a suspension require.
+     * Calls that are using one notice this through {@link Leases#watchHeld}. Never waits.
+     */
+    public void dropShared() {
+        for (var each : entries.all().entrySet()) {
+            try (LeaseEntry entry = each.getValue().lock()) {
+                if (entry.holder.mode().isShared()) {
+                    entry.holder.onBroken();
+                    entry.changed.signalAll();
+                    session.execute(() -> target.onDropped(each.getKey()));
+                }
+            }
+        }
+    }
+
+    /** Begins to return a DIRECT lease that the mount no longer needs. Never waits. */
+    public void giveBackDirect(InodeId inode) {
+        if (entries.get(inode) instanceof LeaseEntry entry
+                && beginReturn(entry, LeaseMode.DIRECT)) {
+            session.execute(() -> giveBack(inode, entry));
+        }
+    }
+
+    private static boolean beginReturn(LeaseEntry entry, LeaseMode ifHeld) {
+        try (LeaseEntry _ = entry.lock()) {
+            return entry.holder.mode() == ifHeld && entry.holder.giveBack();
+        }
     }
 
     /**
@@ -161,7 +192,7 @@ public final class LeaseReturns {
     private void runReturn(InodeId inode, LeaseEntry entry, long number, CountDownLatch recalled) {
         LeaseMode held = entry.holder.mode();
         entry.awaitEndOfTimeSlice(slices.earned(inode, entry.holder.keep(), System.nanoTime()));
-        if (held != LeaseMode.NONE && !target.mayBeDirectory(inode)) {
+        if (held.covers(LeaseMode.READ) && !target.mayBeDirectory(inode)) {
             slices.onReturning(inode, System.nanoTime());
         }
         // A call may be opening the file for writing. READ must not stay in that case.
@@ -169,7 +200,7 @@ public final class LeaseReturns {
             return;
         }
         LeaseMode keep = target.modeToKeep(inode, entry.holder.keep());
-        if (held != LeaseMode.NONE) {
+        if (held.covers(LeaseMode.READ)) {
             KernelInvalidation.run(kernel, target, inode, entry, keep);
         }
         // A later lease may be recalled by now, and has a task of its own.
@@ -241,7 +272,7 @@ public final class LeaseReturns {
                             .getLease();
             boolean lessThanAsked =
                     WireModes.fromWire(request.getKeep()) != LeaseMode.NONE
-                            && WireModes.fromWire(left.getMode()) == LeaseMode.NONE;
+                            && !WireModes.fromWire(left.getMode()).covers(LeaseMode.READ);
             if (lessThanAsked) {
                 target.forget(inode);
             }
@@ -255,9 +286,10 @@ public final class LeaseReturns {
             InodeId inode, LeaseEntry entry, ReturnLeaseRequest request, ReturnLeaseReply reply) {
         LeaseGrant left = reply.getLease();
         slices.onReturned(inode, System.nanoTime());
-        if (!WireModes.fromWire(request.getKeep()).covers(WireModes.fromWire(left.getMode()))) {
-            // The return was sent twice, and a grant in between was lost. The mount goes on with
-            // the mode of its request, as the kernel still has those pages.
+        if (WireModes.fromWire(left.getMode()).covers(WireModes.fromWire(request.getKeep()))) {
+            // The server leaves more than was asked if the return was sent twice, and a grant in
+            // between was lost. The mount goes on with the mode of its request, as the kernel still
+            // has those pages.
             left = left.toBuilder().setMode(request.getKeep()).build();
         }
         return entry.onReturned(request.getGeneration(), left, () -> target.onReadKept(inode));
@@ -270,8 +302,8 @@ public final class LeaseReturns {
     }
 
     /**
-     * Returns all WRITE leases at unmount, and waits until that is done. If the server does not
-     * respond, the remaining leases are released with the session.
+     * Returns all WRITE and DIRECT leases at unmount, and waits until that is done. If the server
+     * does not respond, the remaining leases are released with the session.
      */
     public void giveBackAll() {
         ending = true;
@@ -307,11 +339,7 @@ public final class LeaseReturns {
     }
 
     private void giveBackWrite(InodeId inode, LeaseEntry entry) {
-        boolean leaves;
-        try (LeaseEntry _ = entry.lock()) {
-            leaves = entry.holder.mode() == LeaseMode.WRITE && entry.holder.giveBack();
-        }
-        if (leaves) {
+        if (beginReturn(entry, LeaseMode.WRITE) || beginReturn(entry, LeaseMode.DIRECT)) {
             giveBack(inode, entry);
         }
     }

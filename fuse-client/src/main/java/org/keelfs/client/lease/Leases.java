@@ -80,13 +80,45 @@ public final class Leases {
      * without interruption. A change between READ and WRITE is not an interruption. Takes no lock.
      */
     public BooleanSupplier watch(InodeId inode) {
+        return watch(inode, LeaseMode.READ);
+    }
+
+    /** Like {@link #watch(InodeId)}, for a lease that covers the given mode. */
+    public BooleanSupplier watch(InodeId inode, LeaseMode needed) {
         LeaseEntry entry = entries.get(inode);
         if (entry == null) {
             return () -> false;
         }
         long gaps = entry.gaps();
-        boolean held = entry.holder.mode() != LeaseMode.NONE;
-        return () -> held && isInTime() && entry.covers(LeaseMode.READ) && entry.gaps() == gaps;
+        boolean held = entry.holder.mode().covers(needed);
+        return () -> held && isInTime() && entry.covers(needed) && entry.gaps() == gaps;
+    }
+
+    /**
+     * Returns a test of whether the mount still has the current lease in its current mode. Unlike
+     * {@link #watch(InodeId)}, it stays true during a recall, for the calls that the recall waits
+     * for. Takes no lock.
+     */
+    public BooleanSupplier watchHeld(InodeId inode) {
+        LeaseEntry entry = entries.get(inode);
+        if (entry == null) {
+            return () -> false;
+        }
+        long gaps = entry.gaps();
+        LeaseMode mode = entry.holder.mode();
+        return () -> entry.holder.mode() == mode && entry.gaps() == gaps;
+    }
+
+    /** The mode that the mount holds, also while the lease is being returned. Takes no lock. */
+    public LeaseMode mode(InodeId inode) {
+        return entries.get(inode) instanceof LeaseEntry entry
+                ? entry.holder.mode()
+                : LeaseMode.NONE;
+    }
+
+    /** Whether other mounts are changing this directory too, so that the server serves it. */
+    public boolean isSharedDirectory(InodeId inode) {
+        return mode(inode) == LeaseMode.PERMISSIONS;
     }
 
     /**
@@ -120,8 +152,7 @@ public final class Leases {
 
     /** Whether the mount has the lease, also while it is being returned. */
     public boolean holds(InodeId inode, LeaseMode needed) {
-        LeaseEntry entry = entries.get(inode);
-        return entry != null && entry.holder.mode().covers(needed);
+        return mode(inode).covers(needed);
     }
 
     /**
@@ -129,12 +160,18 @@ public final class Leases {
      * Never waits.
      */
     public @Nullable LeaseUse tryUse(InodeId inode, LeaseMode needed, boolean kernelIo) {
+        return tryUse(inode, needed, kernelIo, LeaseOptions.NONE);
+    }
+
+    /** Like {@link #tryUse(InodeId, LeaseMode, boolean)}, for a caller that may accept DIRECT. */
+    public @Nullable LeaseUse tryUse(
+            InodeId inode, LeaseMode needed, boolean kernelIo, LeaseOptions options) {
         LeaseEntry entry = entries.get(inode);
         if (entry == null || !isInTime()) {
             return null;
         }
         try (LeaseEntry _ = entry.lock()) {
-            return entry.tryUse(needed, kernelIo);
+            return entry.tryUse(needed, kernelIo, options);
         }
     }
 
@@ -217,6 +254,7 @@ public final class Leases {
             InodeId inode,
             Supplier<LeaseMode> needed,
             BooleanSupplier kernelIo,
+            LeaseOptions options,
             Consumer<AcquireLeaseReply> learn) {
         LockOrder.beforeWait(WaitRank.OTHER_MOUNT);
         long deadlineNs = deadlines.next();
@@ -226,7 +264,9 @@ public final class Leases {
             try (LeaseEntry locked = entries.locked(inode)) {
                 entry = locked;
                 LeaseUse held =
-                        isInTime() ? entry.tryUse(needed.get(), kernelIo.getAsBoolean()) : null;
+                        isInTime()
+                                ? entry.tryUse(needed.get(), kernelIo.getAsBoolean(), options)
+                                : null;
                 if (held != null) {
                     return held;
                 }
@@ -245,6 +285,7 @@ public final class Leases {
                             inode,
                             entry,
                             needed,
+                            options,
                             deadlineNs,
                             learn.andThen(
                                     _ -> slices.onAcquired(inode, System.nanoTime() - askedNs)));
@@ -262,6 +303,7 @@ public final class Leases {
             InodeId inode,
             LeaseEntry entry,
             Supplier<LeaseMode> needed,
+            LeaseOptions options,
             long deadlineNs,
             Consumer<AcquireLeaseReply> learn) {
         try (var use = new AwaitedUse()) {
@@ -276,8 +318,11 @@ public final class Leases {
                                             .setSession(id)
                                             .setInode(inode.value())
                                             .setMode(WireModes.toWire(needed.get()))
+                                            .setUnlessShared(options.unlessShared())
+                                            .setAcceptsDirect(options.acceptsDirect())
+                                            .setDirectWriteEnd(options.directWriteEnd())
                                             .build(),
-                            reply -> onAcquired(reply, needed.get(), learn, use));
+                            reply -> onAcquired(reply, needed.get(), options, learn, use));
             if (answer.getErrno() != 0) {
                 throw new FsException(Errno.of(answer.getErrno()), inode + ": no lease");
             }
@@ -341,21 +386,39 @@ public final class Leases {
     private void onAcquired(
             AcquireLeaseReply reply,
             LeaseMode needed,
+            LeaseOptions options,
             Consumer<AcquireLeaseReply> learn,
             AwaitedUse use) {
-        if (WireModes.fromWire(reply.getLease().getMode()).covers(needed)) {
-            onGrant(reply.getLease(), () -> learn.accept(reply), needed, use);
+        LeaseMode granted = WireModes.fromWire(reply.getLease().getMode());
+        if (granted.covers(needed) || (granted == LeaseMode.DIRECT && options.acceptsDirect())) {
+            accept(
+                    reply.getLease(),
+                    entry -> {
+                        learn.accept(reply);
+                        use.begin(() -> entry.tryUse(needed, false, options));
+                    });
         }
     }
 
     /**
      * Accepts a grant that came with a reply. Runs on the event loop.
      *
-     * @param learn caches what came with the grant. Runs only when the mount may cache it, and
-     *     before any later recall. Must not wait.
+     * @param learn caches what came with the grant. Runs only when the mount may cache it under
+     *     READ or WRITE, and before any later recall. Must not wait.
      */
     public void onGrant(LeaseGrant grant, Runnable learn) {
-        onGrant(grant, learn, LeaseMode.NONE, new AwaitedUse());
+        accept(
+                grant,
+                entry -> {
+                    if (entry.holder.mode().covers(LeaseMode.READ)) {
+                        learn.run();
+                    }
+                });
+    }
+
+    /** Like {@link #onGrant(LeaseGrant, Runnable)}, but runs {@code learn} for any mode. */
+    public void onGrantOfAnyMode(LeaseGrant grant, Runnable learn) {
+        accept(grant, _ -> learn.run());
     }
 
     /**
@@ -365,6 +428,15 @@ public final class Leases {
      * @param use begins with the grant, in mode {@code needed}
      */
     public void onGrant(LeaseGrant grant, Runnable learn, LeaseMode needed, AwaitedUse use) {
+        accept(
+                grant,
+                entry -> {
+                    learn.run();
+                    use.begin(() -> entry.tryUse(needed, false));
+                });
+    }
+
+    private void accept(LeaseGrant grant, Consumer<LeaseEntry> onAccepted) {
         LeaseMode mode = WireModes.fromWire(grant.getMode());
         if (mode == LeaseMode.NONE) {
             return;
@@ -372,10 +444,7 @@ public final class Leases {
         try (LeaseEntry entry = entries.locked(new InodeId(grant.getInode()))) {
             if (entry.holder.onGrant(mode, grant.getGeneration())) {
                 entry.noteContended(grant);
-                learn.run();
-                if (needed != LeaseMode.NONE) {
-                    use.begin(() -> entry.tryUse(needed, false));
-                }
+                onAccepted.accept(entry);
                 entry.changed.signalAll();
             }
         }

@@ -14,6 +14,12 @@ public interface RecallTarget {
     /** Whether the kernel may fill pages of the file, through an open handle or a mapping. */
     boolean mayFillPages(InodeId inode);
 
+    /**
+     * Whether the file is open for writing, so that the kernel's pages are filled only under WRITE.
+     * A fill that began while this was true counts too.
+     */
+    boolean fillsOnlyUnderWrite(InodeId inode);
+
     /** Whether the inode is a directory, or may be one. */
     boolean mayBeDirectory(InodeId inode);
 
@@ -48,6 +54,13 @@ public interface RecallTarget {
 
     /** Called on the event loop when the mount keeps a READ lease after a return. */
     void onReadKept(InodeId inode);
+
+    /**
+     * The mount has no lease any more, although it has not prepared for that: it has given up a
+     * shared mode without a return, or the server has not let it keep READ. Runs on a thread that
+     * may wait.
+     */
+    void onDropped(InodeId inode);
 
     /** The mount wanted to keep READ, but the server left no lease. */
     void forget(InodeId inode);

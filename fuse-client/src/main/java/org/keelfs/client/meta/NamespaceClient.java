@@ -29,10 +29,22 @@ import org.keelfs.wire.proto.MetadataProto.StatfsRequest;
 public record NamespaceClient(
         MetadataSession session, Runnable settle, Consumer<InodeId> settleOne) {
 
+    /**
+     * Looks up a name.
+     *
+     * @param settles whether to send the queued commands first. If not, none of them may concern
+     *     the name, and the attributes in the reply may lack their changes
+     */
     public LookupReply lookup(
-            InodeId parent, Name name, boolean withLayout, Consumer<LookupReply> onArrival) {
+            InodeId parent,
+            Name name,
+            boolean withLayout,
+            boolean settles,
+            Consumer<LookupReply> onArrival) {
         LockOrder.beforeWait(WaitRank.OTHER_MOUNT);
-        settle.run();
+        if (settles) {
+            settle.run();
+        }
         ByteString bytes = ByteString.copyFrom(name.bytes());
         return session.call(
                 Rpcs.LOOKUP,
@@ -42,6 +54,7 @@ public record NamespaceClient(
                                 .setParent(parent.value())
                                 .setName(bytes)
                                 .setLayout(withLayout)
+                                .setAcceptsPermissions(true)
                                 .build(),
                 onArrival);
     }
@@ -50,7 +63,12 @@ public record NamespaceClient(
         settle.run();
         return session.call(
                 Rpcs.GET_INODE,
-                id -> GetInodeRequest.newBuilder().setSession(id).setInode(inode.value()).build(),
+                id ->
+                        GetInodeRequest.newBuilder()
+                                .setSession(id)
+                                .setInode(inode.value())
+                                .setAcceptsPermissions(true)
+                                .build(),
                 onArrival);
     }
 
@@ -62,7 +80,10 @@ public record NamespaceClient(
             ReadDirectoryRequest.Builder request, Consumer<ReadDirectoryReply> onArrival) {
         LockOrder.beforeWait(WaitRank.OTHER_MOUNT);
         settleOne.accept(new InodeId(request.getInode()));
-        return session.call(Rpcs.READ_DIRECTORY, id -> request.setSession(id).build(), onArrival);
+        return session.call(
+                Rpcs.READ_DIRECTORY,
+                id -> request.setSession(id).setAcceptsPermissions(true).build(),
+                onArrival);
     }
 
     public StatfsReply statfs() {

@@ -42,6 +42,7 @@ import org.keelfs.namespace.LinkCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.PinCommand;
 import org.keelfs.namespace.SetXattrCommand;
+import org.keelfs.namespace.WriteBackCommand;
 import org.keelfs.schema.InodePool;
 import org.keelfs.schema.SessionRow;
 import org.keelfs.schema.VolumeOwner;
@@ -88,6 +89,7 @@ public final class NamespaceWriter {
     private final ChangingInodes changing = new ChangingInodes();
 
     private final LocalCommands local;
+    private final CoveredNames names;
 
     /**
      * Number of batches whose caller was killed or has timed out. Until their outcome is known the
@@ -128,6 +130,7 @@ public final class NamespaceWriter {
         this.leases = leases;
         this.cache = cache;
         this.enabled = enabled;
+        this.names = new CoveredNames(leases, () -> unsettled.get() == 0);
         this.timeoutMs = timeoutMs;
         this.deadlines = new Deadlines(timeoutMs, session.deadlines().progress());
         VolumeInfo v = session.volume();
@@ -172,6 +175,18 @@ public final class NamespaceWriter {
             local.begin(sessionRow());
         }
         return local;
+    }
+
+    /**
+     * The known entries of shared directories. Every change of an entry must be announced there.
+     */
+    public CoveredNames names() {
+        return names;
+    }
+
+    /** Returns whether no command is queued or being decided. Never waits. */
+    public boolean isIdle() {
+        return idle;
     }
 
     // ---- decided locally ----
@@ -300,7 +315,28 @@ public final class NamespaceWriter {
     public List<CommandOutcome> submit(
             Job job, List<IssuedCommand> commands, Consumer<SubmitReply> onArrival) {
         LockOrder.beforeWait(WaitRank.OTHER_MOUNT);
-        return send(job, commands, onArrival);
+        return send(job, commands, this::drain, onArrival);
+    }
+
+    /**
+     * Like {@link #submit(Job, List, Consumer)}, but lets the commands overtake the queued sizes
+     * and times of files that no open {@link #change} concerns. In a shared directory, where every
+     * change waits for the server, that saves a round trip.
+     */
+    public List<CommandOutcome> submitBeforeSizes(
+            Job job, List<IssuedCommand> commands, Consumer<SubmitReply> onArrival) {
+        LockOrder.beforeWait(WaitRank.OTHER_MOUNT);
+        return send(job, commands, this::drainExceptOtherSizes, onArrival);
+    }
+
+    private synchronized void drainExceptOtherSizes() {
+        for (Item<QueuedCommand> item : queue.unanswered().reversed()) {
+            if (!(item.payload().command() instanceof WriteBackCommand size)
+                    || changing.contains(size.inode())) {
+                await(item.number());
+                return;
+            }
+        }
     }
 
     /**
@@ -308,13 +344,16 @@ public final class NamespaceWriter {
      * The server lets them overtake all other requests, so the caller may hold leases and locks.
      */
     public List<CommandOutcome> submitOwned(Job job, List<IssuedCommand> commands) {
-        return send(job, commands, _ -> {});
+        return send(job, commands, this::drain, _ -> {});
     }
 
     private List<CommandOutcome> send(
-            Job job, List<IssuedCommand> commands, Consumer<SubmitReply> onArrival) {
+            Job job,
+            List<IssuedCommand> commands,
+            Runnable sendEarlier,
+            Consumer<SubmitReply> onArrival) {
         var batch = new DirectBatch(job, commands, leases, unsettled);
-        drain();
+        sendEarlier.run();
         Consumer<SubmitReply> learn =
                 reply -> {
                     // After a pause, a grant may be broken by now.

@@ -212,12 +212,22 @@ public final class ChunkIo implements AutoCloseable {
     }
 
     /**
-     * The chunks of a shared block device.
+     * Returns an empty table for the SHARED epochs of a file.
      *
      * @param newKey makes the wrapped key of a new chunk
      */
-    public SharedIo shared(InodeId device, Supplier<byte[]> newKey) {
-        return new SharedIo(opener, new SharedChunks(opener, device, newKey, workers));
+    public SharedChunks sharedChunks(InodeId file, Supplier<byte[]> newKey) {
+        return new SharedChunks(opener, file, newKey, workers);
+    }
+
+    /**
+     * Returns the reads and writes in the SHARED epochs of a file.
+     *
+     * @param chunks supplies the file's table before each attempt. It may wait, supply another
+     *     table than before, or end the operation with an exception
+     */
+    public SharedIo shared(Supplier<SharedChunks> chunks) {
+        return new SharedIo(opener, chunks);
     }
 
     private ChunkState state(ChunkLookup want) {

@@ -18,6 +18,7 @@ import org.keelfs.register.RequestsInFlight;
 import org.keelfs.register.Round;
 import org.keelfs.register.RoundEffects;
 import org.keelfs.register.SealRound;
+import org.keelfs.register.SharedWriteRound;
 import org.keelfs.register.WriteRound;
 import org.keelfs.replicaset.CatchUp;
 import org.keelfs.wire.SectorOutcome;
@@ -48,6 +49,10 @@ final class RoundDriver<O> implements ReplySink {
     private final RequestsInFlight inFlight = new RequestsInFlight();
     private volatile long nextDeadlineNs = Long.MAX_VALUE;
     private volatile boolean finished;
+
+    /** Whether the round has sent a write. Guarded by the chunk's lock. */
+    private boolean hasWritten;
+
     private final long sinceNs = System.nanoTime();
 
     /** The permit of a seal that has asked for timestamps. The seal's requests wait for it. */
@@ -78,6 +83,12 @@ final class RoundDriver<O> implements ReplySink {
                 var _ = done.whenComplete((_, _) -> chunk.nodes().sealPermits().release(acquired));
             }
 
+            if (request instanceof RegisterRequest.Write write
+                    && !hasWritten
+                    && (round instanceof WriteRound || round instanceof SharedWriteRound)) {
+                hasWritten = true;
+                fresh = write;
+            }
             // Retain under the lock, because afterwards a reply may finish the round, which
             // releases its data.
             NodeLink.retain(request);
@@ -115,11 +126,7 @@ final class RoundDriver<O> implements ReplySink {
      */
     CompletableFuture<O> start() {
         chunk.ticker().add(this);
-        enter(
-                (r, out) -> {
-                    r.start(roundTimeNs(), out);
-                    out.fresh = r instanceof WriteRound write ? write.request() : null;
-                });
+        enter((r, out) -> r.start(roundTimeNs(), out));
         return done;
     }
 
@@ -171,9 +178,9 @@ final class RoundDriver<O> implements ReplySink {
     }
 
     /**
-     * Returns whether this is a STALE reply on a shared device, which is not counted as a missed
-     * write. The server repairs a shared device with a fresh epoch, so counting the STALE replies
-     * that follow would make each repair cause the next one.
+     * Returns whether this is a STALE reply in a SHARED epoch, which is not counted as a missed
+     * write. The server repairs such a chunk with a fresh epoch, so counting the STALE replies that
+     * follow would make each repair cause the next one.
      */
     private boolean isSettledBySeal(SectorOutcome answer) {
         return chunk.grant().mode() == ChunkGrant.Mode.SHARED

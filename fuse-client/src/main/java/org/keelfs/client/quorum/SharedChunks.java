@@ -6,7 +6,6 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -27,18 +26,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The open chunks of one shared block device, which several hosts write at the same time (R8). It
- * joins their SHARED epochs and seals fresh ones. It needs no lease, because only a later epoch
- * ends the use of a chunk. Thread-safe. Calls wait for the metadata server and the nodes without a
- * time limit, until interrupted.
+ * The open chunks of a file that several hosts write at the same time (R8): a shared block device,
+ * or a file under a DIRECT lease. It joins their SHARED epochs and seals fresh ones. Only a later
+ * epoch ends the use of a chunk. Thread-safe.
  */
-final class SharedChunks {
+public final class SharedChunks {
     private static final Logger LOG = LoggerFactory.getLogger(SharedChunks.class);
-
-    /** First delay between retries while another host seals or the server cannot respond. */
-    private static final long PAUSE_FIRST_MS = 5;
-
-    private static final long PAUSE_MAX_MS = 500;
 
     /** A chunk whose rounds wait asks the server this often. */
     private static final long REFRESH_NS = 1_000_000_000L;
@@ -100,36 +93,20 @@ final class SharedChunks {
     }
 
     /**
-     * Opens a chunk. The result for an absent or frozen chunk is valid only for the caller's one
-     * read.
+     * Makes one attempt to open a chunk, which waits for the metadata server and for a seal. The
+     * result for an absent or frozen chunk is valid only for the caller's one read.
      *
      * @param writes whether to create an absent chunk, and to copy a frozen one
-     * @return a result that has no chunk if the chunk is absent or packed
-     * @throws FsException EINTR, or the server's refusal
+     * @return a result that has no chunk if the chunk is absent or packed, or null if the caller
+     *     should try again
+     * @throws FsException the server's refusal
      */
-    LookupResult open(long index, boolean writes) {
+    @Nullable LookupResult tryOpen(long index, boolean writes) throws InterruptedException {
         SharedPosition position = position(index);
-        for (long pauseMs = PAUSE_FIRST_MS; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS)) {
-            OpenChunk known = position.usable();
-            if (known != null) {
-                known.touch();
-                return new LookupResult(known);
-            }
-            try {
-                LookupResult answer = openAlone(position, writes);
-                if (answer != null) {
-                    return answer;
-                }
-                TimeUnit.MILLISECONDS.sleep(pauseMs);
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-                throw new FsException(Errno.EINTR, "interrupted while a chunk was opened", e);
-            }
+        if (position.usable() instanceof OpenChunk open) {
+            open.touch();
+            return new LookupResult(open);
         }
-    }
-
-    private @Nullable LookupResult openAlone(SharedPosition position, boolean writes)
-            throws InterruptedException {
         position.opening.lockInterruptibly();
         try {
             OpenChunk known = position.usable();
@@ -199,7 +176,7 @@ final class SharedChunks {
         } catch (ExecutionException e) {
             parts.nodes()
                     .warn(
-                            "A shared device waits for the metadata server: "
+                            "Shared I/O waits for the metadata server: "
                                     + Futures.cause(e).getMessage());
             return null;
         }
@@ -209,7 +186,7 @@ final class SharedChunks {
         if (layout.getErrno() != 0) {
             throw new FsException(
                     Errno.of(layout.getErrno()),
-                    "chunk " + position.index + " of the shared device is refused");
+                    "chunk " + position.index + " of " + device + " is refused");
         }
         layout.getReplicasList().forEach(parts.nodes()::learn);
         if (known != null && known.epoch() == layout.getEpoch()) {

@@ -6,6 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.quorum.ChunkIo.LookupResult;
@@ -24,8 +25,8 @@ import org.keelfs.register.ValueRun;
 import org.keelfs.register.WriteOutcome;
 
 /**
- * Reads and writes encrypted sector runs of a block device that several hosts use at the same time.
- * Each request runs as a quorum round (rule R8), which is retried until a majority of the replicas
+ * Reads and writes encrypted sector runs of a file that several hosts use at the same time. Each
+ * request runs as a quorum round (rule R8), which is retried until a majority of the replicas
  * replies, however long that takes. Callers should therefore be virtual threads. Calls throw {@link
  * FsException}, with EINTR if the thread is interrupted. Thread-safe.
  */
@@ -41,8 +42,13 @@ public final class SharedIo {
     /** Pause before a retry, for attempts that fail immediately. */
     private static final long AGAIN_MS = 2;
 
+    /** First delay between retries while another host seals or the server cannot respond. */
+    private static final long PAUSE_FIRST_MS = 5;
+
+    private static final long PAUSE_MAX_MS = 500;
+
     private final ChunkOpener opener;
-    private final SharedChunks chunks;
+    private final Supplier<SharedChunks> tables;
     private final QuorumConfig config;
 
     /** The receiver of a read. Its methods may run on an event loop. */
@@ -54,10 +60,41 @@ public final class SharedIo {
         void accept(OpenChunk chunk, ValueRun value);
     }
 
-    SharedIo(ChunkOpener opener, SharedChunks chunks) {
+    SharedIo(ChunkOpener opener, Supplier<SharedChunks> tables) {
         this.opener = opener;
-        this.chunks = chunks;
+        this.tables = tables;
         this.config = opener.shared().config();
+    }
+
+    /** The result of {@link SharedChunks#tryOpen}, and the table that has it. */
+    private record OpenedIn(SharedChunks table, LookupResult result) {}
+
+    /** Opens a chunk. What a table reports after it has been replaced is ignored. */
+    private OpenedIn open(long index, boolean writes) {
+        SharedChunks table = tables.get();
+        for (long pauseMs = PAUSE_FIRST_MS; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS)) {
+            SharedChunks asked = table;
+            LookupResult result = null;
+            FsException refusal = null;
+            try {
+                result = asked.tryOpen(index, writes);
+                if (result == null) {
+                    TimeUnit.MILLISECONDS.sleep(pauseMs);
+                }
+            } catch (FsException e) {
+                refusal = e;
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                throw new FsException(Errno.EINTR, "interrupted while a chunk was opened", e);
+            }
+            table = tables.get();
+            if (table.equals(asked) && refusal != null) {
+                throw refusal;
+            }
+            if (table.equals(asked) && result != null) {
+                return new OpenedIn(table, result);
+            }
+        }
     }
 
     /**
@@ -65,7 +102,7 @@ public final class SharedIo {
      * is no longer shared.
      */
     public CompletableFuture<Long> size() {
-        return chunks.size();
+        return tables.get().size();
     }
 
     /**
@@ -75,8 +112,8 @@ public final class SharedIo {
      * @param creates whether to create the chunk if it is absent
      */
     public void prepare(long index, boolean creates) {
-        if (chunks.open(index, false).equals(LookupResult.ABSENT) && creates) {
-            var _ = chunks.open(index, true);
+        if (open(index, false).result.equals(LookupResult.ABSENT) && creates) {
+            var _ = open(index, true);
         }
     }
 
@@ -88,14 +125,15 @@ public final class SharedIo {
      */
     public long read(long index, SectorRun run, RunTarget target) {
         while (true) {
-            LookupResult opened = chunks.open(index, false);
-            if (opened.chunk() == null || tryRead(opened.chunk(), run, target)) {
-                return opened.pack();
+            OpenedIn opened = open(index, false);
+            OpenChunk chunk = opened.result.chunk();
+            if (chunk == null || tryRead(opened.table, chunk, run, target)) {
+                return opened.result.pack();
             }
         }
     }
 
-    private boolean tryRead(OpenChunk chunk, SectorRun run, RunTarget target) {
+    private boolean tryRead(SharedChunks chunks, OpenChunk chunk, SectorRun run, RunTarget target) {
         List<NodeId> order =
                 chunk.nodes()
                         .order(chunk.grant().set().nodes(), ThreadLocalRandom.current().nextInt());
@@ -119,7 +157,7 @@ public final class SharedIo {
                                 "%s %s is damaged at %s"
                                         .formatted(
                                                 chunk.id(), run, chunk.nodes().describe(damaged)));
-                case ReadOutcome other -> beforeRetry(chunk, other);
+                case ReadOutcome other -> beforeRetry(chunks, chunk, other);
             }
             return false;
         } finally {
@@ -130,9 +168,9 @@ public final class SharedIo {
     /** The runs of a range that may hold data, ascending. */
     public List<StampRun> data(long index, SectorRun range) {
         while (true) {
-            LookupResult opened = chunks.open(index, false);
-            OpenChunk chunk = opened.chunk();
-            if (opened.pack() != 0) {
+            OpenedIn opened = open(index, false);
+            OpenChunk chunk = opened.result.chunk();
+            if (opened.result.pack() != 0) {
                 return List.of(new StampRun(range, Timestamp.ofPack(1), false));
             }
             if (chunk == null) {
@@ -143,14 +181,14 @@ public final class SharedIo {
             if (outcome instanceof ReadOutcome.Written(var stamps)) {
                 return stamps;
             }
-            beforeRetry(chunk, outcome);
+            beforeRetry(opened.table, chunk, outcome);
         }
     }
 
     /** Makes a run of a chunk a hole. */
     public void trim(long index, SectorRun run) {
-        if (!chunks.open(index, false).equals(LookupResult.ABSENT)) {
-            write(index, run, _ -> _ -> null);
+        if (!open(index, false).result.equals(LookupResult.ABSENT)) {
+            int _ = write(index, run, _ -> _ -> null);
         }
     }
 
@@ -160,12 +198,15 @@ public final class SharedIo {
      *
      * @param sectors encrypts the data for a given chunk, once. The bytes must remain valid until
      *     this call returns
+     * @return the change in the number of sectors with data. It is 0 for a chunk that overlays a
+     *     pack, whose sectors the nodes take for holes
      */
-    public void write(long index, SectorRun run, Function<OpenChunk, PayloadSource> sectors) {
+    public int write(long index, SectorRun run, Function<OpenChunk, PayloadSource> sectors) {
         ValueRun sent = null;
         long keyId = 0;
         while (true) {
-            OpenChunk chunk = Objects.requireNonNull(chunks.open(index, true).chunk());
+            OpenedIn opened = open(index, true);
+            OpenChunk chunk = Objects.requireNonNull(opened.result.chunk());
             if (sent != null && keyId != chunk.keyId()) {
                 throw new FsException(Errno.EIO, "the chunk was replaced during a write");
             }
@@ -181,9 +222,9 @@ public final class SharedIo {
                                     RoundStatistics.Kind.WRITE,
                                     new RoundDriver<>(chunk, round).start())
                             .join();
-            if (outcome instanceof WriteOutcome.Stored) {
-                limitKey(chunk, run);
-                return;
+            if (outcome instanceof WriteOutcome.Stored stored) {
+                limitKey(opened.table, chunk, run);
+                return chunk.pack() == 0 ? stored.allocatedDelta() : 0;
             }
             if (outcome instanceof WriteOutcome.NoSpace(var full)) {
                 throw new FsException(
@@ -192,11 +233,11 @@ public final class SharedIo {
             }
             sent = round.sent();
             keyId = chunk.keyId();
-            beforeRetry(chunk, outcome);
+            beforeRetry(opened.table, chunk, outcome);
         }
     }
 
-    private void limitKey(OpenChunk chunk, SectorRun run) {
+    private void limitKey(SharedChunks chunks, OpenChunk chunk, SectorRun run) {
         long mean = Math.max(1, config.epochSectorsMax() / EPOCH_MARGIN);
         if (ThreadLocalRandom.current().nextLong(mean) < run.count()) {
             chunks.endEpoch(chunk);
@@ -211,7 +252,7 @@ public final class SharedIo {
         return opener.times(config.hedgeMs(), config.attemptMs());
     }
 
-    private void beforeRetry(OpenChunk chunk, Object outcome) {
+    private void beforeRetry(SharedChunks chunks, OpenChunk chunk, Object outcome) {
         if (outcome instanceof QuorumLost(var unresponsive)) {
             chunks.warnOfNoMajority(chunk, unresponsive);
             // Unreachable replicas alone are no reason for a new epoch, because this host may be

@@ -9,6 +9,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.AttributeChange;
 import org.keelfs.client.api.Call;
+import org.keelfs.client.cache.CachedInode;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.data.FileData;
 import org.keelfs.client.inode.FileState;
@@ -99,10 +100,24 @@ final class AttributeOperations {
 
     /** Returns the attributes for the reply to GETATTR. See {@link KernelAttributes#forReply}. */
     Attributes get(Call call, InodeId inode, boolean forSize) {
-        return states.ifPresent(inode) instanceof FileState state && state.handles.isOpen()
-                ? state.inKernel.forReply(
-                        call, kernel, forSize, () -> get(call, inode), () -> leases.watch(inode))
-                : get(call, inode);
+        if (!(states.ifPresent(inode) instanceof FileState state) || !state.handles.isOpen()) {
+            return get(call, inode);
+        }
+        // A DIRECT lease covers the size and the permissions, which is all that the kernel uses.
+        return state.inKernel.forReply(
+                call,
+                kernel,
+                forSize,
+                () ->
+                        forSize && reader.shared().cached(inode) instanceof CachedInode known
+                                ? known.attributes()
+                                : get(call, inode),
+                () ->
+                        leases.watch(
+                                inode,
+                                leases.holds(inode, LeaseMode.DIRECT)
+                                        ? LeaseMode.DIRECT
+                                        : LeaseMode.READ));
     }
 
     private Attributes get(Call call, InodeId inode) {

@@ -2,6 +2,7 @@ package org.keelfs.client.vfs;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.keelfs.client.api.Job;
 import org.keelfs.client.cache.CachedDirectory;
@@ -10,7 +11,6 @@ import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.namespace.NamespaceWriter;
-import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.namespace.CommandOutcome;
@@ -29,6 +29,10 @@ final class DirectoryChange implements AutoCloseable {
     private final InodeId inode;
     private final CachedDirectory directory;
     private final NamespaceWriter.PendingChange change;
+
+    /** Whether no other mount can have changed the directory since this change began. */
+    private final BooleanSupplier isCached;
+
     private boolean settled;
 
     /** Begins a change of a directory and of other inodes. */
@@ -46,6 +50,7 @@ final class DirectoryChange implements AutoCloseable {
         this.cache = cache;
         this.inode = inode;
         this.directory = cache.directory(inode);
+        this.isCached = leases.watch(inode);
 
         directory.beginChange();
     }
@@ -61,7 +66,10 @@ final class DirectoryChange implements AutoCloseable {
      * @param onArrival as for {@link MetadataSession#call}
      */
     CommandOutcome submit(Job job, List<IssuedCommand> commands, Consumer<SubmitReply> onArrival) {
-        List<CommandOutcome> outcomes = writer.submit(job, commands, onArrival);
+        List<CommandOutcome> outcomes =
+                leases.isSharedDirectory(inode)
+                        ? writer.submitBeforeSizes(job, commands, onArrival)
+                        : writer.submit(job, commands, onArrival);
         settled = true;
         return outcomes.getLast().orThrow();
     }
@@ -72,7 +80,7 @@ final class DirectoryChange implements AutoCloseable {
     }
 
     void put(Name name, Child child) {
-        if (leases.covers(inode, LeaseMode.READ)) {
+        if (isCached.getAsBoolean()) {
             directory.put(name, child);
             if (directory.nextPosition() > 0) {
                 directory.nextPosition(Math.max(directory.nextPosition(), child.position() + 1));
@@ -83,7 +91,7 @@ final class DirectoryChange implements AutoCloseable {
     }
 
     void remove(Name name) {
-        if (leases.covers(inode, LeaseMode.READ)) {
+        if (isCached.getAsBoolean()) {
             directory.putAbsence(name);
         } else {
             directory.forget(name);

@@ -1,6 +1,7 @@
 package org.keelfs.client.vfs;
 
 import java.nio.ByteBuffer;
+import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
@@ -26,6 +27,7 @@ import org.keelfs.client.inode.WriteBacks;
 import org.keelfs.client.kernel.KernelPages;
 import org.keelfs.client.kernel.TruncateBarrier;
 import org.keelfs.client.lease.KernelCache;
+import org.keelfs.client.lease.LeaseOptions;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.client.quota.MountQuotas;
@@ -66,6 +68,8 @@ final class FileOperations {
     private final FreeSpace freeSpace;
     private final XattrOperations xattrs;
 
+    final DirectOperations direct;
+
     FileOperations(
             VfsParts parts,
             Clock clock,
@@ -90,6 +94,7 @@ final class FileOperations {
         this.locks = locks;
         this.freeSpace = freeSpace;
         this.xattrs = new XattrOperations(parts);
+        this.direct = new DirectOperations(parts, locks, writeBacks, clock);
     }
 
     /**
@@ -133,6 +138,19 @@ final class FileOperations {
             return readOnce(call, inode, handle, offset, target, false);
         }
         notePage(inode);
+        FileState state = states.ifPresent(inode);
+        boolean besideWriters = state != null && state.handles.beginFillBesideWriters();
+        try {
+            return readIntoPageCache(call, inode, handle, offset, target);
+        } finally {
+            if (state != null && besideWriters) {
+                state.handles.endFillBesideWriters();
+            }
+        }
+    }
+
+    private int readIntoPageCache(
+            Call call, InodeId inode, long handle, long offset, ByteBuffer target) {
         int wanted = target.remaining();
         int start = target.position();
         for (int waits = 0; ; waits++, target.position(start)) {
@@ -154,8 +172,21 @@ final class FileOperations {
             ByteBuffer target,
             boolean intoPageCache) {
         for (int start = target.position(); ; target.position(start)) {
-            try (InodeUse use = access.use(call, inode, LeaseMode.READ, true)) {
+            LeaseOptions options =
+                    !intoPageCache
+                                    && handles.file(handle) instanceof FileHandle open
+                                    && open.hasDirectFlag()
+                            ? DirectOperations.optionsToJoin(states.ifPresent(inode))
+                            : LeaseOptions.NONE;
+            try (InodeUse use = access.use(call, inode, LeaseMode.READ, true, options)) {
                 locks.check(handle);
+                if (use.isDirect()) {
+                    OptionalInt count = direct.read(call, use, handle, offset, target);
+                    if (count.isPresent()) {
+                        return count.getAsInt();
+                    }
+                    continue;
+                }
                 // A read that has waited through a suspension of the session starts again with the
                 // current size.
                 BooleanSupplier broken = call.mayBlock() ? leases.watchBreak(inode) : () -> false;
@@ -288,8 +319,8 @@ final class FileOperations {
             notePage(write.inode);
             noteWriteBack(write.inode);
         }
-        FileState direct = write.fromPageCache ? null : stateOfDirect(write.handle);
-        long at = direct == null ? writeCached(call, write) : writeDirect(call, direct, write);
+        FileState uncached = write.fromPageCache ? null : stateOfDirect(write.handle);
+        long at = uncached == null ? writeCached(call, write) : writeDirect(call, uncached, write);
         if (sync) {
             fsync(
                     call,
@@ -305,7 +336,7 @@ final class FileOperations {
      * taken care of its pages and the file's capabilities.
      */
     private long writeCached(Call call, Write write) {
-        try (InodeUse use = useLease(call, write);
+        try (InodeUse use = useLease(call, write, LeaseOptions.NONE);
                 Reservation quota = reserveQuota(call, use, write)) {
             long at = writeUnderLease(call, write, quota);
             quota.use();
@@ -320,13 +351,23 @@ final class FileOperations {
     private long writeDirect(Call call, FileState state, Write write) {
         long beganNs = System.nanoTime();
         boolean mayHaveCapabilities = true;
+        boolean mayFit = true;
         while (true) {
             // This must not run under the lease, because a page that is being filled may be
             // waiting for another lease.
             long fills = dropPages(call, state, write);
             boolean isStarved = System.nanoTime() - beganNs > KernelPages.ROUNDS_NS;
-            try (InodeUse use = useLease(call, write);
+            LeaseOptions options =
+                    mayFit ? DirectOperations.optionsToWrite(state, write) : LeaseOptions.NONE;
+            try (InodeUse use = useLease(call, write, options);
                     Reservation quota = reserveQuota(call, use, write)) {
+                if (use.isDirect()) {
+                    mayFit = direct.fits(call, use, write);
+                    if (mayFit && direct.write(call, use, write)) {
+                        return write.offset;
+                    }
+                    continue;
+                }
                 mayHaveCapabilities =
                         mayHaveCapabilities && xattrs.mayHaveCapabilities(write.inode);
                 if (!mayHaveCapabilities) {
@@ -351,18 +392,18 @@ final class FileOperations {
      * partially filled page locked until it gets its reply, and the recall's invalidation waits for
      * that page.
      */
-    private InodeUse useLease(Call call, Write write) {
+    private InodeUse useLease(Call call, Write write, LeaseOptions options) {
         try {
-            return access.use(call, write.inode, LeaseMode.WRITE, true);
+            return access.use(call, write.inode, LeaseMode.WRITE, true, options);
         } catch (FsException e) {
             call.job().requireRunning(); // A conflict may have cancelled the creation of the file.
             throw e;
         }
     }
 
-    /** A mapped page never extends its file, so it needs no quota. */
+    /** Neither a mapped page nor a write under DIRECT extends its file, so they need no quota. */
     private Reservation reserveQuota(Call call, InodeUse use, Write write) {
-        return write.fromPageCache
+        return write.fromPageCache || use.isDirect()
                 ? Reservation.none()
                 : quotas.write(call, use, write.offset, write.append(), write.source);
     }
@@ -444,9 +485,13 @@ final class FileOperations {
                         && stateOfDirect(handle) == null) {
                     state.inKernel.onCachedAppend(call, kernel, end);
                 }
+                OwnedFile file = state.owned();
+                long mtimeBeforeNs = file.mtimeNs();
                 writeLocked(call, state, at, source, write.killSuidGid());
                 if (at != write.offset()) {
                     state.inKernel.onOutdated();
+                } else if (stateOfDirect(handle) == null) {
+                    state.inKernel.mtime.onCachedWrite(mtimeBeforeNs, file.mtimeNs());
                 }
                 state.writeRefused = false;
             } catch (FsException e) {
@@ -568,6 +613,7 @@ final class FileOperations {
 
     void fsync(Call call, InodeId inode, long handle, boolean dataOnly) {
         call.beforeWait(WaitRank.SERVER);
+        direct.sync(call, inode, dataOnly);
         FsException failure = null;
         try {
             data.flush(inode);

@@ -32,6 +32,7 @@ public final class FinalFlush {
     private final FileData data;
     private final FileStates states;
     private final WriteBacks writeBacks;
+    private final DirectOperations direct;
     private final KernelCache kernel;
 
     FinalFlush(
@@ -39,7 +40,9 @@ public final class FinalFlush {
             FileData data,
             FileStates states,
             WriteBacks writeBacks,
+            DirectOperations direct,
             KernelCache kernel) {
+        this.direct = direct;
         this.writer = writer;
         this.data = data;
         this.states = states;
@@ -85,6 +88,7 @@ public final class FinalFlush {
                 flush(inode, () -> writeBacks.send(inode), failures);
             }
         }
+        direct.syncAll();
         writer.sync();
         if (!failures.isEmpty()) {
             throw failures.getFirst();

@@ -78,7 +78,7 @@ public final class InodePermissions {
     private Attributes attributes(Call call, InodeId inode) {
         delegation.beforeLook(call, inode);
         try {
-            return parts.reader().attributes(call, inode);
+            return parts.reader().permissions(call, inode);
         } catch (FsException e) {
             if (e.errno() == Errno.ESTALE) {
                 kept.onMissed();

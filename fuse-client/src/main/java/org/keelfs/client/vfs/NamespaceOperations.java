@@ -26,8 +26,10 @@ import org.keelfs.client.inode.InodeUse;
 import org.keelfs.client.kernel.KernelNames;
 import org.keelfs.client.kernel.MovedFiles;
 import org.keelfs.client.lease.AwaitedUse;
+import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.meta.NamespaceClient;
+import org.keelfs.client.namespace.CoveredNames;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.client.quota.MountQuotas;
 import org.keelfs.client.quota.Reservation;
@@ -38,6 +40,7 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.namespace.CommandOutcome;
 import org.keelfs.namespace.CreateCommand;
+import org.keelfs.namespace.EntryName;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.LinkCommand;
 import org.keelfs.schema.InodeRow;
@@ -70,6 +73,8 @@ final class NamespaceOperations {
     private final DirectoryPrefetcher ahead;
     private final OpenOperations files;
     private final DirectoryDelegation delegation;
+    private final CoveredNames covered;
+    private final KernelCache kernel;
 
     NamespaceOperations(
             VfsParts parts,
@@ -78,7 +83,10 @@ final class NamespaceOperations {
             MovedFiles moved,
             DirectoryPrefetcher ahead,
             OpenOperations files,
-            DirectoryDelegation delegation) {
+            DirectoryDelegation delegation,
+            KernelCache kernel) {
+        this.covered = parts.writer().names();
+        this.kernel = kernel;
         this.leases = parts.leases();
         this.writer = parts.writer();
         this.cache = parts.cache();
@@ -115,7 +123,7 @@ final class NamespaceOperations {
         }
         delegation.beforeLook(call, parent);
         ahead.beforeLookup(call, parent, name);
-        Attributes found = find(call, parent, name);
+        Attributes found = find(call, parent, name, !kernel.obeysTimeouts());
         MovedFiles.ToldName other = moved.otherName(found.inode(), parent, name);
         boolean mayHaveMoved = other != null && !isKnownPresent(other);
         Entry alias = mayHaveMoved ? moved.answerInRename(call, found, parent, name) : null;
@@ -136,23 +144,39 @@ final class NamespaceOperations {
 
     /** The inode that has this name, or ENOENT. */
     Attributes find(Call call, InodeId parent, Name name) {
+        return find(call, parent, name, true);
+    }
+
+    /**
+     * @param needsTimes whether the times and the counts of an inode in a shared mode must be
+     *     current. If they are not, {@link InodeReader#validNs} is 0
+     */
+    private Attributes find(Call call, InodeId parent, Name name, boolean needsTimes) {
         checkLength(name);
         Child child = cachedChild(parent, name);
         if (child != null && CachedDirectory.isAbsence(child)) {
             throw new FsException(Errno.ENOENT);
         }
-        if (child != null) {
-            cache.sawAt(child.inode(), parent, name);
-            ahead.beforeAttributes(call, child.inode());
-            return reader.attributes(call, child.inode());
+        InodeId known = child != null ? child.inode() : covered.find(new EntryName(parent, name));
+        if (known != null) {
+            cache.sawAt(known, parent, name);
+            if (!needsTimes && reader.shared().cached(known) instanceof CachedInode shared) {
+                return shared.attributes();
+            }
+            ahead.beforeAttributes(call, known);
+            return reader.attributes(call, known);
         }
         call.beforeWait(WaitRank.OTHER_MOUNT);
         long disowned = states.disowned();
-        Attributes found = ask(parent, name);
+        // No queued command can change an entry of a shared directory, only the inode behind it.
+        boolean overtakes = !writer.isIdle() && leases.isSharedDirectory(parent);
+        Attributes found = ask(parent, name, !overtakes);
         Attributes seen = reader.overlay(found);
         // Rereads the attributes if a file was disowned in the meantime, as InodeReader.attributes
         // does. Here the inode was not known before the request.
-        return disowned == states.disowned() ? seen : reader.attributes(call, found.inode());
+        return !overtakes && disowned == states.disowned()
+                ? seen
+                : reader.attributes(call, found.inode());
     }
 
     /** Whether a lease covers the absence of this name. */
@@ -170,7 +194,7 @@ final class NamespaceOperations {
     }
 
     /** Looks up a name at the server, and caches as much as the granted leases allow. */
-    private Attributes ask(InodeId parent, Name name) {
+    private Attributes ask(InodeId parent, Name name, boolean settles) {
         CachedDirectory directory = cache.directory(parent);
         long ticket = directory.ticket();
         LookupReply reply =
@@ -178,7 +202,8 @@ final class NamespaceOperations {
                         parent,
                         name,
                         leases.lookupLayouts().areWanted(),
-                        r -> learn(directory, ticket, name, r));
+                        settles,
+                        r -> learn(directory, ticket, new EntryName(parent, name), r));
         if (reply.getErrno() != 0) {
             throw new FsException(Errno.of(reply.getErrno()));
         }
@@ -187,9 +212,11 @@ final class NamespaceOperations {
         return attributes;
     }
 
-    private void learn(CachedDirectory directory, long ticket, Name name, LookupReply reply) {
+    private void learn(CachedDirectory directory, long ticket, EntryName entry, LookupReply reply) {
+        Name name = entry.name();
         if (reply.getErrno() == Errno.ENOENT.number()) {
             leases.onGrant(reply.getParentLease(), () -> directory.learnAbsence(ticket, name));
+            covered.learnAbsence(entry);
         }
         if (reply.getErrno() != 0) {
             return;
@@ -206,7 +233,8 @@ final class NamespaceOperations {
                         fetched.attributes().type(),
                         reply.getPosition());
         leases.onGrant(reply.getParentLease(), () -> directory.learn(ticket, name, child));
-        reader.learn(reply.getLease(), () -> fetched);
+        covered.forget(entry);
+        reader.learn(reply.getLease(), () -> fetched, () -> covered.learn(entry, child.inode()));
         if (fetched.attributes().isRegular() && fetched.attributes().size() > 0) {
             leases.lookupLayouts()
                     .onLookup(
@@ -223,7 +251,7 @@ final class NamespaceOperations {
             return known;
         }
         call.beforeWait(WaitRank.OTHER_MOUNT);
-        LookupReply reply = namespace.lookup(directory, DOT_DOT, false, _ -> {});
+        LookupReply reply = namespace.lookup(directory, DOT_DOT, false, true, _ -> {});
         if (reply.getErrno() != 0) {
             throw new FsException(Errno.of(reply.getErrno()));
         }
@@ -287,14 +315,26 @@ final class NamespaceOperations {
                         call.caller(),
                         new CreateCommand(
                                 parent, name, mode, call.umask(), rdev, link, false, true, 0));
-        CommandOutcome local =
-                delegation.beforeChange(call, parent, parent)
-                        ? writer.tryLocal(call.job(), List.of(command), use)
-                        : null;
-        if (local != null) {
-            return own(local.inodeOrThrow());
+        try (CoveredNames.PendingChange entry = covered.beginChange(command.command())) {
+            CommandOutcome local =
+                    delegation.beforeChange(call, parent, parent)
+                            ? writer.tryLocal(call.job(), List.of(command), use)
+                            : null;
+            return local != null
+                    ? own(local.inodeOrThrow())
+                    : createAtServer(call, command, entry, target, use);
         }
+    }
+
+    private Attributes createAtServer(
+            Call call,
+            IssuedCommand command,
+            CoveredNames.PendingChange entry,
+            byte @Nullable [] target,
+            AwaitedUse use) {
         call.beforeWait(WaitRank.OTHER_MOUNT);
+        InodeId parent = command.command().changedEntries().getFirst().directory();
+        Name name = command.command().changedEntries().getFirst().name();
         Map<Name, byte[]> xattrs = xattrsOfNew(parent);
         try (DirectoryChange change = beginChange(parent)) {
             CommandOutcome done =
@@ -302,7 +342,13 @@ final class NamespaceOperations {
                             call.job(),
                             List.of(command),
                             reply ->
-                                    learnCreated(reply.getResults(0), parent, xattrs, target, use));
+                                    learnCreated(
+                                            reply.getResults(0),
+                                            parent,
+                                            xattrs,
+                                            target,
+                                            use,
+                                            entry::onCreated));
             Attributes attributes = done.inodeOrThrow();
             cache.sawAt(attributes.inode(), parent, name);
             change.put(
@@ -332,7 +378,8 @@ final class NamespaceOperations {
             InodeId parent,
             @Nullable Map<Name, byte[]> xattrs,
             byte @Nullable [] target,
-            AwaitedUse use) {
+            AwaitedUse use,
+            Consumer<InodeId> onLeased) {
         Runnable learn =
                 () -> {
                     Attributes attributes = AttributesCodec.decode(result.getInode());
@@ -343,6 +390,7 @@ final class NamespaceOperations {
                     if (attributes.isDirectory()) {
                         cache.learnNewDirectory(attributes.inode(), parent);
                     }
+                    onLeased.accept(attributes.inode());
                 };
         leases.onGrant(result.getLease(), learn, LeaseMode.READ, use);
     }
@@ -380,7 +428,7 @@ final class NamespaceOperations {
                     new Created(
                             entry(parent, name, attributes),
                             openNew(call, attributes.inode(), flags, use));
-            if (delegation.isWatched(parent)
+            if (delegation.isShared(parent)
                     && states.ifPresent(attributes.inode()) instanceof FileState state) {
                 state.isExpectedElsewhere = true;
             }
@@ -461,7 +509,7 @@ final class NamespaceOperations {
                 var use = new AwaitedUse()) {
             List<IssuedCommand> commands = List.of(writer.issue(call.caller(), create));
             Consumer<SubmitReply> learn =
-                    reply -> learnCreated(reply.getResults(0), parent, null, null, use);
+                    reply -> learnCreated(reply.getResults(0), parent, null, null, use, _ -> {});
             List<CommandOutcome> outcomes =
                     Call.EARLY_ANSWER.isBound()
                             ? writer.submitUninterruptibly(
@@ -479,7 +527,9 @@ final class NamespaceOperations {
 
     Entry link(Call call, InodeId inode, InodeId parent, Name name) {
         try (Reservation forName = quotas.newName(call, inode);
-                Reservation reservation = quotas.link(call, inode, parent)) {
+                Reservation reservation = quotas.link(call, inode, parent);
+                CoveredNames.PendingChange _ =
+                        covered.beginChange(new LinkCommand(inode, parent, name))) {
             Entry linked = addName(call, inode, parent, name, reservation.needsServer());
             forName.use();
             reservation.use();

@@ -23,6 +23,7 @@ import org.keelfs.client.inode.Pins;
 import org.keelfs.client.inode.UnlinkGrace;
 import org.keelfs.client.kernel.LatestLookups;
 import org.keelfs.client.lease.KernelCache;
+import org.keelfs.client.lease.LeaseOptions;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.Attributes;
@@ -110,7 +111,12 @@ final class OpenOperations {
         }
         requirePermitted(call, inode, flags);
         LeaseMode mode = writes ? LeaseMode.WRITE : LeaseMode.READ;
-        try (InodeUse use = access.use(call, inode, mode, false)) {
+        LeaseOptions options =
+                (flags & (OpenFlags.DIRECT | OpenFlags.APPEND | OpenFlags.TRUNCATE))
+                                == OpenFlags.DIRECT
+                        ? DirectOperations.optionsToJoin(states.ifPresent(inode))
+                        : LeaseOptions.NONE;
+        try (InodeUse use = access.use(call, inode, mode, false, options)) {
             while (true) {
                 boolean known = cache.inode(inode) != null;
                 Attributes attributes = use.attributes(call);
@@ -188,7 +194,9 @@ final class OpenOperations {
                 kept.onPinSent(state.inode); // Even without a reply, it may be pinned.
             }
         }
-        Opened opened = addHandle(call, state, flags, leases.isContended(state.inode));
+        boolean contended =
+                leases.isContended(state.inode) || leases.holds(state.inode, LeaseMode.DIRECT);
+        Opened opened = addHandle(call, state, flags, contended);
         boolean reads = (flags & OpenFlags.ACCESS_MASK) != OpenFlags.WRITE_ONLY;
 
         if (!reads || !accessTimes.isDue(attributes, flags)) {

@@ -51,6 +51,7 @@ final class Recalls implements RecallTarget {
     private final WriteBacks writeBacks;
     private final DirectoryDelegation delegation;
     private final OpenFilePins openPins;
+    private final DirectOperations direct;
 
     final LostFiles lostFiles;
     final Conflicts conflicts = new Conflicts();
@@ -60,7 +61,9 @@ final class Recalls implements RecallTarget {
             KernelNames kernelNames,
             WriteBacks writeBacks,
             DirectoryDelegation delegation,
-            OpenFilePins openPins) {
+            OpenFilePins openPins,
+            DirectOperations direct) {
+        this.direct = direct;
         this.writer = parts.writer();
         this.openPins = openPins;
         this.cache = parts.cache();
@@ -74,13 +77,19 @@ final class Recalls implements RecallTarget {
     }
 
     /**
-     * Keeps no lease on a file that is open for writing. Under READ, applications could modify the
-     * pages of a writable handle without a WRITE lease.
+     * Keeps no lease on a file whose pages applications could modify, because they would do so
+     * without a WRITE lease.
      */
     @Override
     public LeaseMode modeToKeep(InodeId inode, LeaseMode keep) {
         FileState state = states.ifPresent(inode);
-        return state != null && state.handles.isOpenForWriting() ? LeaseMode.NONE : keep;
+        return state != null && state.needsWriteToRead() ? LeaseMode.NONE : keep;
+    }
+
+    @Override
+    public boolean fillsOnlyUnderWrite(InodeId inode) {
+        return states.ifPresent(inode) instanceof FileState state
+                && state.handles.fillsOnlyUnderWrite();
     }
 
     @Override
@@ -133,6 +142,9 @@ final class Recalls implements RecallTarget {
                     .forEach(whole -> request.addHandOvers(RegisterCodec.encode(whole)));
             request.setInDoubt(doubt);
         }
+        if (held == LeaseMode.DIRECT) {
+            direct.beforeReturn(inode);
+        }
         if (keep == LeaseMode.NONE) {
             // This must precede the return, because another mount may change directory entries
             // right after it.
@@ -141,7 +153,7 @@ final class Recalls implements RecallTarget {
         }
         writer.awaitDecided(inode);
         CachedInode last = cache.inode(inode);
-        if (last != null && held != LeaseMode.NONE && !doubt) {
+        if (last != null && held.covers(LeaseMode.READ) && !doubt) {
             data.settle(inode, request.getGeneration(), last.attributes().version());
         }
         delegation.onReturned(inode, held);
@@ -194,6 +206,17 @@ final class Recalls implements RecallTarget {
         CachedInode known = cache.inode(inode);
         if (known != null) {
             data.resume(inode, known.attributes().version(), FIRST_GENERATION);
+        }
+    }
+
+    /** Pins an open inode, because no recall will announce its removal any more. */
+    @Override
+    public void onDropped(InodeId inode) {
+        direct.onDropped(inode);
+        try {
+            pinIfOpen(inode);
+        } catch (FsException e) {
+            LOG.debug("{} is open without a pin: {}", inode, e.getMessage());
         }
     }
 

@@ -26,6 +26,7 @@ record Resumption(VfsParts parts, LeaseReturns returns, LockedInodes locks, Lost
      * starts from the beginning.
      */
     void run(RestartedServer server) {
+        returns.dropShared();
         Set<InodeId> queued =
                 parts.writer().queued().stream()
                         .flatMap(QueuedCommand::written)

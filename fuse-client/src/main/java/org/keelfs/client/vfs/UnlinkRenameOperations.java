@@ -23,6 +23,7 @@ import org.keelfs.client.inode.UnlinkGrace;
 import org.keelfs.client.inode.WriteBacks;
 import org.keelfs.client.lease.AwaitedUse;
 import org.keelfs.client.lease.Leases;
+import org.keelfs.client.namespace.CoveredNames;
 import org.keelfs.client.namespace.GrantWatch;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.client.quota.MountQuotas;
@@ -32,6 +33,7 @@ import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.namespace.CommandOutcome;
+import org.keelfs.namespace.EntryName;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.Orphans;
 import org.keelfs.namespace.RenameCommand;
@@ -98,14 +100,28 @@ final class UnlinkRenameOperations {
 
     void remove(Call call, InodeId parent, Name name, boolean directory) {
         NamespaceOperations.checkLength(name);
+        beforeWaitIfShared(call, parent);
         try (GrantWatch grants = writer.watchGrants()) {
             Attributes victim = find(call, parent, name);
-            try (Reservation reservation = quotas.unlink(call, victim)) {
+            try (Reservation reservation = quotas.unlink(call, victim);
+                    CoveredNames.PendingChange _ =
+                            writer.names()
+                                    .beginChange(new UnlinkCommand(parent, name, directory))) {
                 remove(call, parent, name, directory, victim, grants);
                 reservation.use();
             }
         }
         delegation.onRemoved(call);
+    }
+
+    /**
+     * A change of a shared directory always waits. If the call may not block, it must find that out
+     * before it drops the covered names, or its second attempt would look them up at the server.
+     */
+    private void beforeWaitIfShared(Call call, InodeId directory) {
+        if (leases.isSharedDirectory(directory)) {
+            call.beforeWait(WaitRank.OTHER_MOUNT);
+        }
     }
 
     private void remove(
@@ -342,6 +358,8 @@ final class UnlinkRenameOperations {
             int flags) {
         NamespaceOperations.checkLength(oldName);
         NamespaceOperations.checkLength(newName);
+        beforeWaitIfShared(call, oldParent);
+        beforeWaitIfShared(call, newParent);
         try (GrantWatch grants = writer.watchGrants()) {
             rename(call, oldParent, oldName, newParent, newName, flags, grants);
         }
@@ -356,14 +374,17 @@ final class UnlinkRenameOperations {
             int flags,
             GrantWatch grants) {
         Attributes source = names.find(call, oldParent, oldName);
-        Attributes victim = findOrNull(call, newParent, newName);
+        boolean exchanges = (flags & RenameCommand.EXCHANGE) != 0;
+        // The kernel has just looked the name up, and the command copes with a newer file there.
+        boolean wasAbsent =
+                !exchanges && writer.names().wasAbsent(new EntryName(newParent, newName));
+        Attributes victim = wasAbsent ? null : findOrNull(call, newParent, newName);
         if (!source.isDirectory() && leases.covers(oldParent, LeaseMode.WRITE)) {
             prefetcher.beforeChange(call, source.inode());
         }
         InodeId lookedUp = victim == null ? newParent : victim.inode();
 
         var command = new RenameCommand(oldParent, oldName, newParent, newName, flags, lookedUp);
-        boolean exchanges = (flags & RenameCommand.EXCHANGE) != 0;
         try (Reservation there = quotas.move(call, source, oldParent, newParent, victim);
                 Reservation back =
                         exchanges && victim != null
@@ -375,7 +396,9 @@ final class UnlinkRenameOperations {
                                 ? quotas.newInode(call, oldParent)
                                 : Reservation.none()) {
             boolean needsServer = there.needsServer() || back.needsServer();
-            storeAndRename(call, command, source, victim, needsServer, grants);
+            try (CoveredNames.PendingChange _ = writer.names().beginChange(command)) {
+                storeAndRename(call, command, source, victim, needsServer, grants);
+            }
             List.of(there, back, replaced, whiteout).forEach(Reservation::use);
         }
         names.onRenamed(source.inode(), newParent, newName);

@@ -3,6 +3,7 @@ package org.keelfs.client.vfs;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -17,6 +18,7 @@ import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.api.FileSystemStatistics;
 import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.api.Opened;
+import org.keelfs.client.cache.CachedInode;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.data.FileData;
 import org.keelfs.client.directory.DirectoryDelegation;
@@ -47,6 +49,7 @@ import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.meta.NamespaceClient;
 import org.keelfs.client.meta.RestartedServer;
 import org.keelfs.client.namespace.CommandSender;
+import org.keelfs.client.namespace.CoveredNames;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.client.pack.PackedFiles;
 import org.keelfs.client.quota.MountQuotas;
@@ -151,7 +154,7 @@ public final class Vfs implements FileSystem {
         this.quotas = new MountQuotas(session, reader, usage, cache::path);
         this.jobs = options.jobs();
         this.writers = new FileWriters(data, states, access, writer);
-        VfsParts parts = parts(pins);
+        VfsParts parts = parts(pins, session::execute);
         this.accessTimes =
                 new AccessTimes(access, clock, options.atimePolicy(), handles, reader, writeBacks);
         this.locks = new LockOperations(fileLocks, writer);
@@ -159,9 +162,10 @@ public final class Vfs implements FileSystem {
         this.attributes =
                 new AttributeOperations(
                         parts, clock, writeBacks, locks, freeSpace, kernel, chunkBytes);
+        CoveredNames covered = writer.names();
         this.directories =
                 new DirectoryOperations(
-                        leases, cache, meta, handles, kernelNames, moved, reader, access);
+                        leases, cache, meta, handles, kernelNames, moved, reader, access, covered);
         this.handlePrefetcher = new HandlePrefetcher(leases, handles, reader);
         this.ahead =
                 new DirectoryPrefetcher(
@@ -175,7 +179,8 @@ public final class Vfs implements FileSystem {
         this.copies = new CopyOperations(parts, files, writeBacks, chunkBytes);
         this.delegation = new DirectoryDelegation(leases, writer, directories);
         this.names =
-                new NamespaceOperations(parts, meta, kernelNames, moved, ahead, opens, delegation);
+                new NamespaceOperations(
+                        parts, meta, kernelNames, moved, ahead, opens, delegation, kernel);
         this.removals =
                 new UnlinkRenameOperations(
                         parts, names, writeBacks, delegation, unlinkGrace, ahead, freeSpace);
@@ -184,7 +189,8 @@ public final class Vfs implements FileSystem {
         this.permissions =
                 new InodePermissions(
                         parts, session, this::in, kernelNames, delegation, unlinkGrace);
-        this.recalls = new Recalls(parts, kernelNames, writeBacks, delegation, openPins);
+        this.recalls =
+                new Recalls(parts, kernelNames, writeBacks, delegation, openPins, files.direct);
         this.leaseReturns = new LeaseReturns(session, leases, kernel, recalls);
         this.sender =
                 new CommandSender(session, writer, leases, leaseReturns, cache, states::onLost);
@@ -196,9 +202,10 @@ public final class Vfs implements FileSystem {
                 parts, handles, unlinkGrace, attributes, accessTimes, ahead, lookups, kernel);
     }
 
-    private VfsParts parts(Pins pins) {
+    private VfsParts parts(Pins pins, Executor waiters) {
         return new VfsParts(
-                leases, writer, cache, data, states, reader, access, pins, quotas, writers);
+                leases, writer, cache, data, states, reader, access, pins, quotas, writers,
+                waiters);
     }
 
     private Resumption newResumption(VfsParts parts, LockedInodes lockedInodes, Executor blocking) {
@@ -242,6 +249,7 @@ public final class Vfs implements FileSystem {
 
     /** Resumes the session that this server has suspended. Blocks. */
     public void resume(RestartedServer server) {
+        writer.names().clear();
         resumption.run(server);
         server.provisionalPins().forEach(unlinkGrace::onPinSent);
     }
@@ -262,6 +270,8 @@ public final class Vfs implements FileSystem {
     public void sendSettled() {
         kernelNames.sweep();
         writers.sweep();
+        reader.shared().sweep();
+        files.direct.tick(leaseReturns);
         try {
             unlinkGrace.closeDue();
             writeBacks.sendSettled();
@@ -283,7 +293,7 @@ public final class Vfs implements FileSystem {
 
     /** Returns an object that saves all changes at unmount. */
     public FinalFlush finalFlush() {
-        return new FinalFlush(writer, data, states, writeBacks, kernel);
+        return new FinalFlush(writer, data, states, writeBacks, files.direct, kernel);
     }
 
     /**
@@ -386,34 +396,45 @@ public final class Vfs implements FileSystem {
 
     @Override
     public Entry makeNode(Call call, InodeId parent, Name name, int mode, int rdev) {
-        return out(names.make(jobs.admit(call), in(parent), name, mode, rdev, null));
+        return make(call, parent, name, mode, rdev, null);
+    }
+
+    private Entry make(
+            Call call, InodeId parent, Name name, int mode, int rdev, byte @Nullable [] target) {
+        Entry made = names.make(jobs.admit(call), in(parent), name, mode, rdev, target);
+        delegation.afterCall(call, in(parent));
+        return out(made);
     }
 
     @Override
     public Entry makeDirectory(Call call, InodeId parent, Name name, int mode) {
         int stMode = org.keelfs.model.FileType.DIRECTORY.modeBits() | (mode & 0xFFF);
-        return out(names.make(jobs.admit(call), in(parent), name, stMode, 0, null));
+        return make(call, parent, name, stMode, 0, null);
     }
 
     @Override
     public Entry symlink(Call call, InodeId parent, Name name, byte[] target) {
         int stMode = org.keelfs.model.FileType.SYMLINK.modeBits() | 0x1FF;
-        return out(names.make(jobs.admit(call), in(parent), name, stMode, 0, target));
+        return make(call, parent, name, stMode, 0, target);
     }
 
     @Override
     public Entry link(Call call, InodeId inode, InodeId newParent, Name newName) {
-        return out(names.link(jobs.admit(call), in(inode), in(newParent), newName));
+        Entry linked = names.link(jobs.admit(call), in(inode), in(newParent), newName);
+        delegation.afterCall(call, in(newParent));
+        return out(linked);
     }
 
     @Override
     public void unlink(Call call, InodeId parent, Name name) {
         removals.remove(jobs.admit(call), in(parent), name, false);
+        delegation.afterCall(call, in(parent));
     }
 
     @Override
     public void removeDirectory(Call call, InodeId parent, Name name) {
         removals.remove(jobs.admit(call), in(parent), name, true);
+        delegation.afterCall(call, in(parent));
     }
 
     @Override
@@ -427,6 +448,7 @@ public final class Vfs implements FileSystem {
         InodeId from = in(oldParent);
         InodeId to = in(newParent);
         removals.rename(jobs.admit(call), from, oldName, to, newName, flags);
+        delegation.afterCall(call, to);
         kernelNames.move(from, oldName, to, newName);
         if ((flags & RenameCommand.EXCHANGE) != 0) {
             kernelNames.move(to, newName, from, oldName);
@@ -446,9 +468,31 @@ public final class Vfs implements FileSystem {
     public CachedAttributes getAttributes(Call call, InodeId inode, boolean forSize) {
         kernelNames.awaitExpired(call, in(inode));
         delegation.beforeLook(call, in(inode));
+        boolean onlyPermissions =
+                !forSize
+                        && leases.mode(in(inode)).isShared()
+                        && kernel.checksOnlyPermissions(call.pid(), call::requireMayBlock);
+        if (onlyPermissions && reader.shared().cached(in(inode)) instanceof CachedInode shared) {
+            return new CachedAttributes(out(shared.attributes()), 0);
+        }
+        if (!onlyPermissions) {
+            delegation.beforeStat(call, in(inode));
+        }
         ahead.beforeAttributes(call, in(inode));
         Attributes now = attributes.get(call, in(inode), forSize);
         lookups.onAttributes(call, in(inode), opens.isUnnamed(now));
+        if (!onlyPermissions) {
+            delegation.afterCall(call, in(inode));
+        }
+        if (states.ifPresent(in(inode)) instanceof FileState state && state.pages.mayExist()) {
+            long mtimeNs =
+                    state.inKernel.mtime.forReply(
+                            now.mtimeNs(), forSize, () -> leases.watch(in(inode)));
+            if (mtimeNs != now.mtimeNs()) {
+                return new CachedAttributes(
+                        now.withTimes(now.atimeNs(), mtimeNs, now.ctimeNs()), 0);
+            }
+        }
         return answer(now);
     }
 
@@ -504,6 +548,7 @@ public final class Vfs implements FileSystem {
 
     @Override
     public Opened open(Call call, InodeId inode, int flags) {
+        delegation.onOtherWork(call);
         try {
             return opens.open(opening(call, flags), in(inode), flags);
         } catch (FsException e) {
@@ -523,7 +568,9 @@ public final class Vfs implements FileSystem {
 
     @Override
     public Created create(Call call, InodeId parent, Name name, int mode, int flags) {
-        return out(names.createOpen(jobs.admit(call), in(parent), name, mode, flags));
+        Created created = names.createOpen(jobs.admit(call), in(parent), name, mode, flags);
+        delegation.afterCall(call, in(parent));
+        return out(created);
     }
 
     @Override
@@ -631,6 +678,7 @@ public final class Vfs implements FileSystem {
     @Override
     public void fsync(Call call, InodeId inode, long handle, boolean dataOnly) {
         locks.check(handle);
+        delegation.onOtherWork(call);
         files.fsync(jobs.identify(call), in(inode), handle, dataOnly);
     }
 

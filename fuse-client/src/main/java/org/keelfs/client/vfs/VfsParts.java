@@ -1,5 +1,6 @@
 package org.keelfs.client.vfs;
 
+import java.util.concurrent.Executor;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.data.FileData;
 import org.keelfs.client.inode.FileStates;
@@ -10,7 +11,11 @@ import org.keelfs.client.lease.Leases;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.client.quota.MountQuotas;
 
-/** The parts of a mount that most system calls need. Each is thread-safe. */
+/**
+ * The parts of a mount that most system calls need. Each is thread-safe.
+ *
+ * @param waiters runs each task on a thread that may wait
+ */
 record VfsParts(
         Leases leases,
         NamespaceWriter writer,
@@ -21,4 +26,5 @@ record VfsParts(
         InodeAccess access,
         Pins pins,
         MountQuotas quotas,
-        FileWriters writers) {}
+        FileWriters writers,
+        Executor waiters) {}

@@ -14,6 +14,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
+import org.keelfs.client.api.SystemCall;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.Notify;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.OutHeader;
@@ -174,6 +175,16 @@ final class Notifier implements KernelCache {
     @Override
     public boolean repeatsAfterStale(int thread) {
         return requests.retries.repeats(thread);
+    }
+
+    @Override
+    public boolean checksOnlyPermissions(int thread, Runnable beforeWait) {
+        return thread != 0 && SystemCall.of(thread, beforeWait).showsNoAttributes();
+    }
+
+    @Override
+    public boolean obeysTimeouts() {
+        return true;
     }
 
     @Override

@@ -268,7 +268,13 @@ class LeaseReclaimTest {
         var file = new InodeId(8);
         var using =
                 mount.threads.submit(
-                        () -> leases.use(file, () -> LeaseMode.WRITE, () -> false, _ -> {}));
+                        () ->
+                                leases.use(
+                                        file,
+                                        () -> LeaseMode.WRITE,
+                                        () -> false,
+                                        LeaseOptions.NONE,
+                                        _ -> {}));
         server.asked.await();
         server.restart(1);
         session.onServerChanged();
@@ -295,7 +301,9 @@ class LeaseReclaimTest {
     void aRefusedLeaseLeavesNoEntryAfterItsLastUse() {
         leases.onGrant(grant(REFUSED.value(), 1), () -> {});
         leases.onGrant(grant(8, 2), () -> {});
-        try (LeaseUse _ = leases.use(REFUSED, () -> LeaseMode.READ, () -> false, _ -> {})) {
+        try (LeaseUse _ =
+                leases.use(
+                        REFUSED, () -> LeaseMode.READ, () -> false, LeaseOptions.NONE, _ -> {})) {
             server.restart(Integer.MAX_VALUE);
             await().until(() -> server.reclaimed == server.incarnation.get());
             leases.sweep();

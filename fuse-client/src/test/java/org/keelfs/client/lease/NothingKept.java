@@ -19,6 +19,14 @@ public class NothingKept implements RecallTarget {
     }
 
     @Override
+    public boolean fillsOnlyUnderWrite(InodeId inode) {
+        return false;
+    }
+
+    @Override
+    public void onDropped(InodeId inode) {}
+
+    @Override
     public boolean mayBeDirectory(InodeId inode) {
         return false;
     }

@@ -89,8 +89,7 @@ final class LeaseAgreement implements Runnable {
                 && mount.process().newest(MetadataSession.class) instanceof MetadataSession own) {
             var session = new SessionId(own.id());
             for (InodeId inode : leases.held()) {
-                LeaseMode mode =
-                        leases.covers(inode, LeaseMode.WRITE) ? LeaseMode.WRITE : LeaseMode.READ;
+                LeaseMode mode = leases.mode(inode);
                 if (leases.covers(inode, mode)
                         && !inode.isInSnapshot()
                         && !table.isGrace()

@@ -65,8 +65,7 @@ record LeaseExclusion(Simulation simulation) implements Runnable {
                 && servers.getFirst().process().newest(LeaseTable.class) instanceof LeaseTable table
                 && mount.process().newest(MetadataSession.class) instanceof MetadataSession own) {
             for (InodeId inode : leases.held()) {
-                LeaseMode mode =
-                        leases.covers(inode, LeaseMode.WRITE) ? LeaseMode.WRITE : LeaseMode.READ;
+                LeaseMode mode = leases.mode(inode);
                 if (leases.covers(inode, mode)) {
                     table.against(new SessionId(own.id()), inode, mode)
                             .forEach(

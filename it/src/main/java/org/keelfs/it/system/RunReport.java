@@ -9,6 +9,8 @@ package org.keelfs.it.system;
  * @param violation the check that has failed; empty if the run has passed
  * @param detail of the violation, followed by the last events and the stacks of waiting threads
  * @param calls the number of requests that mounts have answered
+ * @param underPermissions how many of them were for a directory with a PERMISSIONS lease
+ * @param underDirect how many of them were for a file with a DIRECT lease
  * @param checks the number of results that were compared with what they had to be
  * @param cpuMs of the whole JVM during the run
  */
@@ -19,6 +21,8 @@ public record RunReport(
         String violation,
         String detail,
         long calls,
+        long underPermissions,
+        long underDirect,
         long checks,
         int faults,
         long virtualSeconds,
@@ -32,12 +36,14 @@ public record RunReport(
     @Override
     public String toString() {
         String line =
-                "seed %d: %s (hash %s, %d calls, %d checks, %d faults, %d s simulated, %.1f s of CPU)"
+                "seed %d: %s (hash %s, %d calls, %d under PERMISSIONS, %d under DIRECT, %d checks, %d faults, %d s simulated, %.1f s of CPU)"
                         .formatted(
                                 seed,
                                 passed() ? "ok" : "FAILED: " + violation,
                                 hash,
                                 calls,
+                                underPermissions,
+                                underDirect,
                                 checks,
                                 faults,
                                 virtualSeconds,

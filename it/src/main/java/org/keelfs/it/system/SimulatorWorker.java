@@ -33,6 +33,7 @@ import org.keelfs.it.system.host.VirtualProcess;
 import org.keelfs.it.system.host.VirtualTime;
 import org.keelfs.it.system.jdk.JdkHooks;
 import org.keelfs.it.system.weave.WeavingException;
+import org.keelfs.lease.LeaseMode;
 import org.slf4j.LoggerFactory;
 
 /**
@@ -128,6 +129,8 @@ final class SimulatorWorker {
                 violation == null ? "" : violation.check(),
                 violation == null ? "" : describe(violation, journal.lines(), order.log()),
                 journal.calls(),
+                journal.requestsUnder(LeaseMode.PERMISSIONS),
+                journal.requestsUnder(LeaseMode.DIRECT),
                 journal.comparisons(),
                 simulation.faults().count(),
                 VirtualTime.now() / S,

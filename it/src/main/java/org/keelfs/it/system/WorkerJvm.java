@@ -147,6 +147,8 @@ public final class WorkerJvm implements AutoCloseable {
                 0,
                 0,
                 0,
+                0,
+                0,
                 0);
     }
 

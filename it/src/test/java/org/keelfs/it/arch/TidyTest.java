@@ -66,7 +66,6 @@ final class TidyTest {
                     "Poll",
                     "RaftLink",
                     "ReplicaCopy",
-                    "SharedChunks",
                     "SharedDevice",
                     "SharedIo",
                     "TruncateBarrier");

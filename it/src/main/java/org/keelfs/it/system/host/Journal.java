@@ -3,10 +3,13 @@ package org.keelfs.it.system.host;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.util.ArrayList;
+import java.util.EnumMap;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.lease.LeaseMode;
 
 /**
  * The event log of a run: its calls, faults and log lines. Checks report their results here, and
@@ -28,6 +31,8 @@ public final class Journal {
     private long calls;
     private long longestCallNs;
 
+    private final Map<LeaseMode, Long> requestsUnder = new EnumMap<>(LeaseMode.class);
+
     public Journal(SeededScheduler scheduler) {
         this.scheduler = scheduler;
     }
@@ -44,6 +49,15 @@ public final class Journal {
         calls++;
         longestCallNs = Math.max(longestCallNs, tookNs);
         scheduler.addToHash(tookNs);
+    }
+
+    public void onRequestUnder(LeaseMode mode) {
+        requestsUnder.merge(mode, 1L, Long::sum);
+    }
+
+    /** The number of requests for an inode whose lease the mount held in this mode. */
+    public long requestsUnder(LeaseMode mode) {
+        return requestsUnder.getOrDefault(mode, 0L);
     }
 
     public long calls() {

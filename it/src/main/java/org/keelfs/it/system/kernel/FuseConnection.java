@@ -21,10 +21,12 @@ import org.keelfs.client.api.Entry;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.api.Opened;
 import org.keelfs.client.api.WouldBlock;
+import org.keelfs.client.lease.Leases;
 import org.keelfs.it.system.host.Journal;
 import org.keelfs.it.system.host.SeededScheduler;
 import org.keelfs.it.system.host.VirtualProcess;
 import org.keelfs.it.system.host.VirtualTime;
+import org.keelfs.it.system.jdk.JdkHooks;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
@@ -44,7 +46,8 @@ public final class FuseConnection {
      * @param name such as "write"
      * @param text the request with its process and arguments
      */
-    public record Request(String name, String text, long sinceNs, CompletableFuture<Object> reply) {
+    public record Request(
+            int pid, String name, String text, long sinceNs, CompletableFuture<Object> reply) {
         /** Whether the request waits for a file lock, which may legitimately take any time. */
         public boolean isLockWait() {
             return name.equals("setlkw");
@@ -99,6 +102,24 @@ public final class FuseConnection {
         return () -> !pending.contains(request);
     }
 
+    /** Whether the request that this process is waiting for has this name. */
+    boolean isAsking(int pid, String name) {
+        return pending.stream()
+                .anyMatch(request -> request.pid == pid && request.name.equals(name));
+    }
+
+    /** Counts a request by the shared mode, if any, in which the mount holds its inode's lease. */
+    private void countSharedMode(InodeId inode) {
+        if (daemon.newest(Leases.class) instanceof Leases leases) {
+            JdkHooks.unscheduledDepth++;
+            try {
+                journal.onRequestUnder(leases.mode(inode));
+            } finally {
+                JdkHooks.unscheduledDepth--;
+            }
+        }
+    }
+
     public boolean isConnected() {
         return daemon.isAlive();
     }
@@ -127,7 +148,7 @@ public final class FuseConnection {
                 "%s p%d %s %s%s"
                         .formatted(
                                 daemon, pid % 100_000, name, inode, what.substring(name.length()));
-        var request = new Request(name, text, VirtualTime.now(), new CompletableFuture<>());
+        var request = new Request(pid, name, text, VirtualTime.now(), new CompletableFuture<>());
         pending.add(request);
         daemon.spawn(text, () -> serve(request, pid, inode, body));
         try {
@@ -145,6 +166,7 @@ public final class FuseConnection {
             Request request, int pid, InodeId inode, BiFunction<FileSystem, Call, ?> body) {
         FileSystem mounted = Objects.requireNonNull(files);
         var waiting = new Call(caller, pid, 0, true);
+        countSharedMode(inode);
         try {
             Object result;
             try {

@@ -165,6 +165,16 @@ public final class KernelModel implements KernelCache {
     }
 
     @Override
+    public boolean checksOnlyPermissions(int thread, Runnable beforeWait) {
+        return connection.isAsking(thread, "permission");
+    }
+
+    @Override
+    public boolean obeysTimeouts() {
+        return true;
+    }
+
+    @Override
     public boolean mapsDirectHandles() {
         return true;
     }

@@ -148,6 +148,17 @@ public final class UserProcess {
                 inode, "getattr", (files, call) -> files.getAttributes(call, inode).attributes());
     }
 
+    /**
+     * The GETATTR with which the kernel checks the permissions of a path, during a call such as
+     * open(2). Only the mode and the owner of the result mean anything.
+     */
+    public Attributes permissions(InodeId inode) {
+        return ask(
+                inode,
+                "permission",
+                (files, call) -> files.getAttributes(call, inode).attributes());
+    }
+
     public FileSystemStatistics statfs(InodeId inode) {
         return ask(inode, "statfs", (files, call) -> files.statfs(call, inode));
     }

@@ -84,7 +84,7 @@ public final class Applications {
         this.resetsOneIn = choices.within("resets", 0, 1_000, 0, 0, calm ? 0 : 40);
         this.hurryOneIn = choices.number("hurry", 0, 3, 20);
         this.errors = new ErrorCheck(journal, faults, killsOneIn > 0);
-        this.sectors = new SectorHistory(journal, random.split());
+        this.sectors = new SectorHistory(journal, random.split(), volume.isMostlyDirect);
         this.lockKinds = choices.subset("locks", Locking.class, List.of(Locking.values()), 100);
         this.trigger = new FaultTrigger(choices.random("trigger"));
         chooseOperations(choices, mayLose);
@@ -140,6 +140,7 @@ public final class Applications {
                             trigger,
                             random.split(),
                             lockKinds,
+                            volume.isMostlyDirect,
                             process,
                             "app" + i));
         }
@@ -297,6 +298,7 @@ public final class Applications {
                 case LINK -> names.link();
                 case UNLINK -> names.unlink();
                 case LIST -> names.list();
+                case DIRECTORY -> names.directory();
                 case TREE -> names.tree();
                 case TMPFILE -> names.tmpfile();
                 case SAVE -> names.save();

@@ -59,16 +59,18 @@ final class FileSteps {
         long near =
                 (long) random.nextInt(volume.chunks) * CHUNK_BYTES
                         + random.nextInt(-12_000, 24_000);
-        return Math.max(0, random.nextInt(3) == 0 ? near & -PAGE_BYTES : near);
+        return Math.max(0, isAligned() ? near & -PAGE_BYTES : near);
+    }
+
+    private boolean isAligned() {
+        return volume.isMostlyDirect ? random.nextInt(30) > 0 : random.nextInt(3) == 0;
     }
 
     private int length() {
         if (random.nextInt(60) == 0) {
             return random.nextInt(1, 300_000);
         }
-        return random.nextInt(3) == 0
-                ? PAGE_BYTES * random.nextInt(1, 4)
-                : random.nextInt(1, 9_000);
+        return isAligned() ? PAGE_BYTES * random.nextInt(1, 4) : random.nextInt(1, 9_000);
     }
 
     /**

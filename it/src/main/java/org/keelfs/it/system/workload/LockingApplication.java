@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.SplittableRandom;
 import org.keelfs.base.Errno;
 import org.keelfs.client.api.FileLock;
+import org.keelfs.client.api.OpenFlags;
 import org.keelfs.it.system.cluster.FaultInjector;
 import org.keelfs.it.system.cluster.MountHost;
 import org.keelfs.it.system.host.IntervalLock;
@@ -71,6 +72,10 @@ final class LockingApplication {
     private final SplittableRandom random;
     private final Locking locking;
     private final boolean byRename;
+
+    /** Added to the access mode when the state is opened. */
+    private final int openFlags;
+
     private final InodeId directory;
     private final BitSet acknowledged = new BitSet();
     private final List<Unsynced> unsynced = new ArrayList<>();
@@ -88,6 +93,7 @@ final class LockingApplication {
             FaultTrigger trigger,
             SplittableRandom random,
             List<Locking> kinds,
+            boolean isDirect,
             UserProcess process,
             String name) {
         this.journal = journal;
@@ -95,7 +101,8 @@ final class LockingApplication {
         this.trigger = trigger;
         this.random = random;
         this.locking = kinds.get(random.nextInt(kinds.size()));
-        this.byRename = random.nextBoolean();
+        this.byRename = !isDirect && random.nextBoolean();
+        this.openFlags = isDirect ? OpenFlags.DIRECT | OpenFlags.DATA_SYNC : 0;
         this.directory = process.mkdir(InodeId.ROOT, Name.of(name));
         journal.add(name + " uses " + this);
         if (!locking.isByName()) {
@@ -224,7 +231,7 @@ final class LockingApplication {
                 process.fsyncDirectory(directory);
             }
         } else {
-            try (Descriptor file = process.open(directory, STATE, WRITE_ONLY)) {
+            try (Descriptor file = process.open(directory, STATE, WRITE_ONLY | openFlags)) {
                 file.write(0, bytes, false);
                 trigger.onMoment(Moment.WRITTEN, mount);
                 if (syncs) {
@@ -242,7 +249,7 @@ final class LockingApplication {
     }
 
     private BitSet read(UserProcess process) {
-        try (Descriptor file = process.open(directory, STATE, READ_ONLY)) {
+        try (Descriptor file = process.open(directory, STATE, READ_ONLY | openFlags)) {
             return BitSet.valueOf(file.read(0, PAGE_BYTES));
         }
     }

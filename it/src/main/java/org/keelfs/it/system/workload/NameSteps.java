@@ -9,9 +9,11 @@ import static org.keelfs.it.system.host.VirtualTime.MS;
 import static org.keelfs.it.system.host.VirtualTime.US;
 
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.SplittableRandom;
 import org.keelfs.base.Errno;
+import org.keelfs.client.api.AttributeChange;
 import org.keelfs.client.api.OpenFlags;
 import org.keelfs.it.system.host.IntervalLock.Held;
 import org.keelfs.it.system.host.VirtualTime;
@@ -20,6 +22,7 @@ import org.keelfs.it.system.kernel.FailedCall;
 import org.keelfs.it.system.kernel.UserProcess;
 import org.keelfs.it.system.kernel.UserProcess.Listed;
 import org.keelfs.it.system.workload.VolumeModel.Slot;
+import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
@@ -106,9 +109,12 @@ final class NameSteps {
      */
     void open(boolean mayTruncate) {
         Slot slot = any(volume.slots);
-        int flags = any(OPEN_FLAGS);
+        int flags =
+                volume.isMostlyDirect && random.nextInt(30) > 0
+                        ? READ_WRITE | DIRECT | DATA_SYNC
+                        : any(OPEN_FLAGS);
         if (random.nextBoolean()) {
-            process.stat(slot.directory); // The kernel checks the permissions of the path.
+            process.permissions(slot.directory);
         }
         change(
                 slot,
@@ -257,6 +263,43 @@ final class NameSteps {
                     found.equals(slot.inode == null ? List.of() : List.of(slot.inode)),
                     "listing",
                     () -> slot.path + " is " + found + ", not " + slot.inode);
+        }
+    }
+
+    /**
+     * Changes the mode of a directory, or checks it. stat(2) must also never show an older version
+     * than an earlier stat(2) on any host, although most changes of a shared directory recall no
+     * lease.
+     */
+    void directory() {
+        InodeId inode = any(volume.directories);
+        VolumeModel.DirectoryModel model = volume.directory(inode);
+        int step = random.nextInt(8);
+        try (Held _ = model.turns.lock(step == 0)) {
+            if (step == 0) {
+                int mode = 0700 | random.nextInt(0100);
+                model.mode = null;
+                process.setAttributes(inode, "chmod " + mode, AttributeChange.ofMode(mode));
+                if (volume.mayLose) {
+                    process.fsyncDirectory(inode);
+                }
+                model.mode = mode;
+                return;
+            }
+            long earlier = model.version;
+            boolean isStat = step < 4;
+            Attributes found = isStat ? process.stat(inode) : process.permissions(inode);
+            volume.check(
+                    model.mode != null,
+                    Objects.equals(model.mode, found.mode()),
+                    "mode of a directory",
+                    () -> inode + " has " + found.mode() + ", not " + model.mode);
+            volume.check(
+                    isStat && !volume.mayLose,
+                    found.version() >= earlier,
+                    "version of a directory",
+                    () -> inode + " has " + found.version() + " after " + earlier);
+            model.version = Math.max(model.version, isStat ? found.version() : 0);
         }
     }
 

@@ -37,6 +37,9 @@ public enum Operation {
     UNLINK,
     LIST,
 
+    /** Changes the mode of a directory, or checks its mode or its version. */
+    DIRECTORY,
+
     /** Creates, renames or removes a subdirectory or a symbolic link in one. */
     TREE,
 
@@ -67,5 +70,5 @@ public enum Operation {
     static final List<Operation> CONTENDING =
             List.of(
                     APPEND, TRUNCATE, GROW, FALLOCATE, COPY, CLONE, STORE, FSYNC, CHOWN, LOCK,
-                    RENAME, LINK, UNLINK, TMPFILE, SAVE, SCRATCH, SYNCFS);
+                    RENAME, LINK, UNLINK, DIRECTORY, TMPFILE, SAVE, SCRATCH, SYNCFS);
 }

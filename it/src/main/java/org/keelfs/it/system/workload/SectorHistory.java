@@ -49,12 +49,14 @@ final class SectorHistory {
 
     private final Journal journal;
     private final SplittableRandom random;
+    private final boolean isMostlyDirect;
     private final Map<String, List<RecordedCall>> calls = new TreeMap<>();
     private final Map<ClientStack, Attachment> attachments = new HashMap<>();
     private final Map<ClientStack, IntervalLock> attaching = new HashMap<>();
     private long lastValue;
 
-    SectorHistory(Journal journal, SplittableRandom random) {
+    SectorHistory(Journal journal, SplittableRandom random, boolean isMostlyDirect) {
+        this.isMostlyDirect = isMostlyDirect;
         this.journal = journal;
         this.random = random;
     }
@@ -79,6 +81,9 @@ final class SectorHistory {
     /** Reads or writes a sector of the file. */
     void useFile(UserProcess process) {
         int flags = OpenFlags.READ_WRITE | (random.nextBoolean() ? OpenFlags.DIRECT : 0);
+        if (isMostlyDirect && random.nextInt(30) > 0) {
+            flags |= OpenFlags.DIRECT | OpenFlags.DATA_SYNC;
+        }
         try (Descriptor file = process.open(InodeId.ROOT, FILE, flags)) {
             use(
                     "file",

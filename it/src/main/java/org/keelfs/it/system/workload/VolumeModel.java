@@ -56,6 +56,17 @@ final class VolumeModel {
         }
     }
 
+    /** What is known of a directory's own attributes. */
+    static final class DirectoryModel {
+        final IntervalLock turns = new IntervalLock();
+
+        /** Null while the mode is unknown. */
+        @Nullable Integer mode;
+
+        /** The highest version that a completed stat(2) has shown. */
+        long version;
+    }
+
     /**
      * The state of a slot at one moment.
      *
@@ -84,6 +95,16 @@ final class VolumeModel {
      */
     final boolean syncsEachChange;
 
+    /**
+     * Whether most files are opened with O_DIRECT and O_DSYNC, and most writes cover whole sectors,
+     * so that files are leased in the mode DIRECT.
+     */
+    final boolean isMostlyDirect;
+
+    /** Whether a mount may lose changes that its own programs have seen. */
+    final boolean mayLose;
+
+    private final Map<InodeId, DirectoryModel> directoryModels = new HashMap<>();
     private final Journal journal;
     private final Map<InodeId, FileModel> files = new HashMap<>();
     private final int uid;
@@ -99,6 +120,8 @@ final class VolumeModel {
     VolumeModel(Choices choices, Journal journal, int uid, boolean mayLose) {
         this.journal = journal;
         this.uid = uid;
+        this.mayLose = mayLose;
+        this.isMostlyDirect = choices.flag("direct", 30);
         boolean narrow = choices.isNarrow();
         this.directoryCount =
                 choices.within("directories", 1, 3, 1, narrow ? 1 : 2, narrow ? 1 : 3);
@@ -121,6 +144,10 @@ final class VolumeModel {
                                 exactNames));
             }
         }
+    }
+
+    DirectoryModel directory(InodeId inode) {
+        return directoryModels.computeIfAbsent(inode, _ -> new DirectoryModel());
     }
 
     FileModel file(InodeId inode) {

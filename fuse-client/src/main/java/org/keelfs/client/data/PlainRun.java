@@ -1,11 +1,10 @@
-package org.keelfs.client.block;
+package org.keelfs.client.data;
 
 import java.nio.ByteBuffer;
 import java.util.BitSet;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.buffer.PayloadBuffer;
-import org.keelfs.client.data.ChunkKeys;
 import org.keelfs.client.pack.PackReader;
 import org.keelfs.client.quorum.OpenChunk;
 import org.keelfs.client.quorum.SharedIo;
@@ -19,8 +18,9 @@ import org.keelfs.register.UncoveredSectors;
 import org.keelfs.register.ValueRun;
 
 /**
- * The plaintext of one run of consecutive sectors in a request to a shared device. It is encrypted
- * for a write, or filled with decrypted sectors for a read. Used by one round at a time.
+ * The plaintext of one run of consecutive sectors in a request to a shared device or a file under a
+ * DIRECT lease. It is encrypted for a write, or filled with decrypted sectors for a read. Used by
+ * one round at a time.
  */
 final class PlainRun implements SharedIo.RunTarget {
     private static final int SECTOR = SectorRun.SECTOR_BYTES;

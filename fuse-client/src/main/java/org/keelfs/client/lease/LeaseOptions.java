@@ -1,0 +1,26 @@
+package org.keelfs.client.lease;
+
+/**
+ * How a request for a lease treats an inode that other mounts use in a shared mode
+ * (docs/design/sharing.md).
+ *
+ * @param unlessShared whether a request for WRITE on a shared directory fails with EAGAIN
+ * @param acceptsDirect whether the caller can use a DIRECT lease instead of the mode it asks for
+ * @param directWriteEnd the offset at which the caller's write ends, if that write is worth
+ *     switching the file to DIRECT; otherwise 0
+ */
+public record LeaseOptions(boolean unlessShared, boolean acceptsDirect, long directWriteEnd) {
+    /** The caller needs the mode that it asks for, and recalls all shared leases in its way. */
+    public static final LeaseOptions NONE = new LeaseOptions(false, false, 0);
+
+    /** The caller leaves a shared directory to the server. */
+    public static final LeaseOptions UNLESS_SHARED = new LeaseOptions(true, false, 0);
+
+    /** The caller accepts DIRECT if other mounts are using the file in that mode. */
+    public static final LeaseOptions JOINS_DIRECT = new LeaseOptions(false, true, 0);
+
+    /** The caller writes up to this offset, and prefers DIRECT to taking turns. */
+    public static LeaseOptions directWrite(long end) {
+        return new LeaseOptions(false, true, end);
+    }
+}
