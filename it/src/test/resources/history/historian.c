@@ -3,7 +3,8 @@
 // usage: historian DIRECTORY WORKER SEED CALLS SECONDS FLAGS LOG
 // The program ends when it has made CALLS steps and SECONDS have passed.
 // FLAGS: m = mapped loads and stores too, l = locks too, L = locks alone, a = appends alone,
-// t = every other 7 s only one mount uses names, so that it comes to hold the directories, - = none.
+// t = every other 7 s only one mount uses names, so that it comes to hold the directories,
+// s = names and direct I/O alone, so that the directories and the registers are in a shared mode, - = none.
 // The plan depends on SEED, WORKER and FLAGS alone, but for the files that are locked and those turns:
 // they go by the time.
 // Log: "C ns" when the directory was opened anew, "I call ns what object args" when a call begins
@@ -30,7 +31,7 @@
 
 #include <linux/fs.h>
 
-enum { FUSE_MAGIC = 0x65735546, PAGE = 4096, RECORD = 16, RECORDS_MAX = 250, NAMES = 4, MAPPED = 4 * PAGE, LISTS = 2, LOCKS = 6 };
+enum { FUSE_MAGIC = 0x65735546, PAGE = 4096, RECORD = 16, RECORDS_MAX = 250, NAMES = 4, MAPPED = 4 * PAGE, LISTS = 2, DIRECTORIES = 5, LOCKS = 6, SECTORS = 8 };
 
 // Registers of 8 bytes: four share a page, others have pages of their own, one is in another chunk.
 static const off_t slots[] = {0, 8, 1000, 4088, PAGE, 3 * PAGE, (64 << 20) + PAGE};
@@ -38,7 +39,7 @@ enum { SLOTS = sizeof slots / sizeof slots[0], WHOLE = 4 };  // from WHOLE on al
 
 static uint64_t state;
 static const char *directory;
-static int log_fd, at = -1, registers = -1, lists[2] = {-1, -1};
+static int log_fd, at = -1, registers = -1, sectors = -1, lists[2] = {-1, -1};
 static char *map;
 static long worker, current;
 static int mapping, turns, suspicious;
@@ -100,8 +101,8 @@ static void answer(int ok, const char *format, ...) {
 static void let_go(void) {
     if (map != NULL) munmap(map, MAPPED);
     map = NULL;
-    int *all[] = {&registers, &lists[0], &lists[1], &at};
-    for (int i = 0; i < 4; i++) {
+    int *all[] = {&registers, &sectors, &lists[0], &lists[1], &at};
+    for (int i = 0; i < 5; i++) {
         if (*all[i] >= 0) close(*all[i]);
         *all[i] = -1;
     }
@@ -247,6 +248,33 @@ static void use_registers(void) {
         write_register(slot, object);
     } else {
         read_register(slot, object);
+    }
+}
+
+// Whole sectors with O_DIRECT and O_DSYNC, as a clustered database uses them. A rare call of another
+// kind takes the file out of the mode DIRECT for a while.
+static void use_sectors(void) {
+    int slot = WHOLE + (int)below(SLOTS - WHOLE);
+    int64_t value = worker * 1000000 + current;
+    char object[16];
+    snprintf(object, sizeof object, "r%d", slot);
+    if (below(1500) == 0) {
+        use_registers();
+        if (registers >= 0) close(registers);
+        registers = -1;
+        return;
+    }
+    int writes = below(2) == 0;
+    if (writes) begin("write", object, "%lld direct", (long long)value); else begin("read", object, "direct");
+    if (sectors < 0) sectors = openat(at, "registers", O_RDWR | O_DIRECT | O_DSYNC);
+    if (writes) {
+        memset(page, 0, PAGE);
+        memcpy(page, &value, 8);
+        answer(sectors >= 0 && pwrite(sectors, page, PAGE, slots[slot]) == PAGE, "");
+    } else {
+        int ok = sectors >= 0 && pread(sectors, page, PAGE, slots[slot]) == PAGE;
+        memcpy(&value, page, 8);
+        answer(ok, "%lld", (long long)value);
     }
 }
 
@@ -512,7 +540,8 @@ static void step(int area) {
         case LISTS: use_lists(); break;
         case 3: use_size(); break;
         case 4: use_attributes(); break;
-        case 5: use_names(); break;
+        case DIRECTORIES: use_names(); break;
+        case SECTORS: use_sectors(); break;
         default: use_locks(); break;
     }
 }
@@ -536,6 +565,7 @@ int main(int argc, char **argv) {
     turns = strchr(argv[6], 't') != NULL;
     int locks_alone = strchr(argv[6], 'L') != NULL;
     int appends_alone = strchr(argv[6], 'a') != NULL;
+    int sharing = strchr(argv[6], 's') != NULL;
     int areas = strchr(argv[6], 'l') != NULL ? 8 : 6;
     log_fd = open(argv[7], O_WRONLY | O_CREAT | O_TRUNC | O_APPEND, 0644);
     if (log_fd < 0 || posix_memalign((void **)&page, PAGE, PAGE) != 0) return 2;
@@ -549,6 +579,7 @@ int main(int argc, char **argv) {
         // Who holds a lock goes on soon: others wait.
         if (locks_alone || closing || (held_file >= 0 && below(2))) area = LOCKS;
         if (appends_alone) area = LISTS;
+        if (sharing) area = below(2) ? DIRECTORIES : SECTORS;
         uint64_t pause = below(3) ? 0 : below(3000);
         int reopens = below(16) == 0;
         step(area);

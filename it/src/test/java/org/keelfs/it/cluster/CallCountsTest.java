@@ -67,10 +67,11 @@ final class CallCountsTest {
                         done
                         perl -MIO::Handle -e '($A, $B) = @ARGV;
                             sub put { open(my $f, ">:unix", $_[0]) or die; syswrite($f, "x" x 3000); $f->sync if $_[1] }
+                            sub pause { select(undef, undef, undef, 0.004) }
                             sub get { open(my $f, "<:unix", $_[0]) or die; sysread($f, my $x, 3000) == 3000 or die }
                             for (1..%d) { %s }' $A $B
                         kill $(jobs -p); wait
-                        for m in %1$s; do awk -v m=$m '/^(fuse|rpc)/ { print m, $1, $2 "=" $3 }' $T/$m; done
+                        for m in %1$s; do awk -v m=$m '/^(fuse|rpc|lease)/ { print m, $1, $2 "=" $3 }' $T/$m; done
                         """
                                 .formatted(mounts, TIMES, perl));
         var calls = new TreeMap<String, Double>();
@@ -118,6 +119,57 @@ final class CallCountsTest {
         run("mkdir watched");
         var calls = trace("A", "put(qq($A/watched/$_)); stat(qq($B/watched/none))");
         assertTrue(calls.getOrDefault("A rpc LAYOUT", 0.0) > 1 - OTHERS, calls.toString());
+    }
+
+    @Test
+    void aCreateInASharedDirectory() {
+        run("mkdir outputs");
+        var calls =
+                trace(
+                        "A",
+                        "for $m ($A, $B) { open(F, q(>:unix), qq($m/outputs/$_) . ($m eq $A)) or die; close(F); pause }");
+        assertTrue(calls.containsKey("A lease PERMISSIONS"), calls.toString());
+        assertAtMost(calls, "A rpc", "LOOKUP SUBMIT");
+    }
+
+    /** Both hosts create a file and rename it, which adds one lookup of the new name. */
+    @Test
+    void aRenameBetweenSharedDirectories() {
+        run("mkdir tmp new");
+        var calls =
+                trace(
+                        "A",
+                        "for $m ($A, $B) { $n = qq($_.) . ($m eq $A); open(F, q(>:unix), qq($m/tmp/$n)) or die; close(F);"
+                                + " rename(qq($m/tmp/$n), qq($m/new/$n)) or die; pause }");
+        assertAtMost(calls, "A rpc", "LOOKUP SUBMIT LOOKUP SUBMIT");
+    }
+
+    /** Each of the two phases goes to three replicas. 0x5002 is O_RDWR, O_DSYNC and O_DIRECT. */
+    @Test
+    void aDirectWriteBesideAnotherHost() {
+        run("head -c 1M /dev/zero >disk; sync disk");
+        var calls =
+                trace(
+                        "A",
+                        "if ($_ == 1) { sysopen(F, qq($A/disk), 0x5002) && sysopen(G, qq($B/disk), 0x5002) or die }"
+                                + " syswrite(F, q(a) x 4096) == 4096 && syswrite(G, q(b) x 4096) == 4096 or die");
+        assertTrue(calls.containsKey("A lease DIRECT"), calls.toString());
+        assertAtMost(calls, "A rpc", "SECTORS SECTORS SECTORS SECTORS SECTORS SECTORS");
+    }
+
+    /**
+     * The kernel keeps its pages between the writes, and yet stat(2) shows the time of the last.
+     */
+    @Test
+    void cachedReadsBetweenWrites() {
+        run("head -c 1M /dev/urandom >table; touch -d @1000000000 table; sync table");
+        var calls =
+                trace(
+                        "A",
+                        "if ($_ == 1) { open(F, q(+<:unix), qq($A/table)); sysread(F, $x, 1 << 20) }"
+                                + " sysseek(F, 0, 0); syswrite(F, q(a) x 4096); sysread(F, $x, 4096) == 4096 or die;"
+                                + " $_ < 200 or (stat F)[9] > 1000000000 or die");
+        assertAtMost(calls, "A fuse", "WRITE GETATTR GETXATTR");
     }
 
     @Test

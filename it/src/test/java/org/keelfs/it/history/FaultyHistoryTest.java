@@ -84,6 +84,12 @@ final class FaultyHistoryTest {
 
     @Test
     @Tag(Tags.HISTORIES)
+    void theSharedModesLoseNoMore() throws InterruptedException {
+        var _ = history("sharing", "s", SEED, SECONDS);
+    }
+
+    @Test
+    @Tag(Tags.HISTORIES)
     void aLongHistoryLosesNoMore() throws InterruptedException {
         var _ = history("long", "tl", SEED + 1, SeveralMountsTest.LONG_SECONDS);
     }
@@ -94,6 +100,9 @@ final class FaultyHistoryTest {
         try (var run = new HistoryRun(cluster, MOUNTS, directory.resolve(name))) {
             run.makeObjects(name);
             run.start(name, PROGRAMS_PER_MOUNT, seed, seconds, flags);
+            if (flags.contains("s")) {
+                run.assertSharedModes();
+            }
             var faults = new Faults(cluster, MOUNTS, TERM_MS + MARGIN_MS, seed, run);
             faults.untilTheEnd();
             run.join();

@@ -1,5 +1,7 @@
 package org.keelfs.it.history;
 
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintWriter;
@@ -13,6 +15,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.Shell;
 import org.keelfs.it.cluster.Stacks;
@@ -111,6 +114,23 @@ public final class HistoryRun implements AutoCloseable {
             logs.add(log);
             mountOf.add(mount);
         }
+    }
+
+    /** Fails unless the running programs have put a directory and a file into the shared modes. */
+    void assertSharedModes() {
+        String counts =
+                cluster.keelfs(
+                                "trace",
+                                cluster.mount(1).toString(),
+                                "--duration",
+                                "6s",
+                                "--summary")
+                        .orThrow()
+                        .lines()
+                        .filter(line -> line.startsWith("lease"))
+                        .collect(Collectors.joining("\n"));
+        LOG.info("The shared modes at the first mount:\n{}", counts);
+        assertTrue(counts.contains("PERMISSIONS") && counts.contains("DIRECT"), counts);
     }
 
     boolean isOver() {

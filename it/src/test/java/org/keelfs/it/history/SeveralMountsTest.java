@@ -79,6 +79,18 @@ final class SeveralMountsTest {
     }
 
     @Test
+    @Tag(Tags.HISTORIES)
+    void callsInTheSharedModesAreLinearizable() throws InterruptedException {
+        try (var run = new HistoryRun(cluster, MOUNTS, directory.resolve("sharing"))) {
+            run.makeObjects("sharing");
+            run.start("sharing", PROGRAMS_PER_MOUNT, SEED, SECONDS, "s");
+            run.assertSharedModes();
+            run.join();
+            run.assertLinearizable(List.of(), false);
+        }
+    }
+
+    @Test
     void whatProgramsSeeIsLinearizable() throws InterruptedException {
         List<CallLog> logs = history("calm", "mtl", SEED, SECONDS);
         long locked = logs.stream().mapToLong(log -> log.succeeded("lock")).sum();
