@@ -275,6 +275,7 @@ public final class LeaseReturns {
                             && !WireModes.fromWire(left.getMode()).covers(LeaseMode.READ);
             if (lessThanAsked) {
                 target.forget(inode);
+                session.execute(() -> target.onDropped(inode));
             }
         } catch (FsException e) {
             LOG.warn("{}: the lease cannot be returned yet: {}", inode, e.getMessage());

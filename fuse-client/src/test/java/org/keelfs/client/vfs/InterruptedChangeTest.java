@@ -184,6 +184,16 @@ class InterruptedChangeTest {
         assertEquals(List.of(), vfs.finalFlush().unsaved());
     }
 
+    /** A restarted server knows no lease before its reclaim, and so leaves none after a return. */
+    @Test
+    void anOpenFileIsPinnedIfAReturnLeavesLessThanAsked() {
+        Created made = vfs.create(CALL, directory(), NAME, 0644, OpenFlags.EXCLUSIVE);
+        InodeId file = made.entry().attributes().inode();
+        var recall = Replies.recall(file, 1_000).getFirst().toBuilder();
+        vfs.leaseReturns().onRecalls(List.of(recall.setKeep(MetadataProto.LeaseMode.READ).build()));
+        await().atMost(3, TimeUnit.SECONDS).until(() -> pins(file) == 1);
+    }
+
     /** The server drops the pins of a session that it evicts, but the program goes on. */
     @Test
     void anOpenFileIsPinnedAgainInTheNextSession() {
