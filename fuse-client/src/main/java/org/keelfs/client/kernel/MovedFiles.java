@@ -1,9 +1,11 @@
 package org.keelfs.client.kernel;
 
 import java.util.concurrent.atomic.AtomicReferenceArray;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.Entry;
 import org.keelfs.client.api.SystemCall;
@@ -88,6 +90,24 @@ public final class MovedFiles {
         // The kernel applies the rename to the alias only.
         kernel.invalidateAttributes(inode);
         return new Entry(found.withInode(new InodeId(inode.value() | ALIAS)), 0, 0);
+    }
+
+    /**
+     * Prepares the reply to a lookup that has found a directory in a new parent. The kernel moves
+     * the entry that it still has for the old name, and needs the rename lock of the file system
+     * for that. Inside a rename(2) it already has that lock, and fails with ESTALE (__d_unalias in
+     * fs/dcache.c). So the old entry is dropped first.
+     *
+     * @param isAbsent asks the server, because dropping a name that is in use again would detach
+     *     the mounts below it
+     */
+    public void dropOldName(Call call, ToldName old, Predicate<ToldName> isAbsent) {
+        if (isInRename(call)) {
+            call.beforeWait(WaitRank.OTHER_MOUNT);
+            if (isAbsent.test(old)) {
+                kernel.dropName(old.parent, old.name);
+            }
+        }
     }
 
     /**

@@ -42,6 +42,12 @@ public record RootedKernelCache(KernelCache kernel, UnaryOperator<InodeId> nodei
     }
 
     @Override
+    public void dropName(InodeId directory, Name name) {
+        LockOrder.beforeWait(WaitRank.OTHER_MOUNT);
+        kernel.dropName(out(directory), name);
+    }
+
+    @Override
     public boolean isLockedByAsker(InodeId directory) {
         return kernel.isLockedByAsker(out(directory));
     }

@@ -36,6 +36,13 @@ public interface KernelCache {
     default void expireNames(InodeId directory, Collection<Name> names) {}
 
     /**
+     * NOTIFY_INVAL_ENTRY: the kernel forgets a name that no longer exists, and detaches the mounts
+     * below it. If a call has locked the directory, this returns after a fraction of a second, and
+     * takes effect when that call ends.
+     */
+    default void dropName(InodeId directory, Name name) {}
+
+    /**
      * Returns whether directory entries cannot expire because a system call has locked the
      * directory and is waiting for its attributes. Never waits.
      */

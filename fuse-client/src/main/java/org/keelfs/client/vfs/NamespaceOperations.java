@@ -127,7 +127,22 @@ final class NamespaceOperations {
         MovedFiles.ToldName other = moved.otherName(found.inode(), parent, name);
         boolean mayHaveMoved = other != null && !isKnownPresent(other);
         Entry alias = mayHaveMoved ? moved.answerInRename(call, found, parent, name) : null;
+        if (other != null
+                && mayHaveMoved
+                && found.isDirectory()
+                && !other.parent().equals(parent)) {
+            moved.dropOldName(call, other, old -> isAbsent(call, old));
+        }
         return alias != null ? alias : entry(parent, name, found);
+    }
+
+    private boolean isAbsent(Call call, MovedFiles.ToldName link) {
+        try {
+            var _ = find(call, link.parent(), link.name(), false);
+            return false;
+        } catch (FsException e) {
+            return e.errno() == Errno.ENOENT || e.errno() == Errno.ESTALE;
+        }
     }
 
     private boolean isKnownPresent(MovedFiles.ToldName link) {

@@ -3,6 +3,7 @@ package org.keelfs.fuse.kernel;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.Collection;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
@@ -55,6 +56,9 @@ final class Notifier implements KernelCache {
      * taken the file's lease again.
      */
     private static final long REFRESH_TIMEOUT_MS = 1_000;
+
+    /** How long a call waits for a name to be dropped. It may have locked the directory itself. */
+    private static final long DROP_TIMEOUT_MS = 200;
 
     /**
      * Limit on concurrent refreshes. A refresh keeps its thread after it times out, and its caller
@@ -157,8 +161,18 @@ final class Notifier implements KernelCache {
 
     @Override
     public void expireNames(InodeId directory, Collection<Name> names) {
-        Supplier<Integer> sending = () -> sendNames(directory, names);
+        Supplier<Integer> sending = () -> sendNames(directory, names, Notify.EXPIRE_ONLY);
         report(run(() -> CompletableFuture.supplyAsync(sending, nameThreads)), directory);
+    }
+
+    @Override
+    public void dropName(InodeId directory, Name name) {
+        Supplier<Integer> sending = () -> sendNames(directory, List.of(name), 0);
+        Supplier<CompletableFuture<Integer>> start =
+                () ->
+                        CompletableFuture.supplyAsync(sending, nameThreads)
+                                .completeOnTimeout(0, DROP_TIMEOUT_MS, TimeUnit.MILLISECONDS);
+        report(run(start), directory);
     }
 
     @Override
@@ -260,13 +274,13 @@ final class Notifier implements KernelCache {
      * holds the lock, which this mount would have to reply to. Such a call is therefore given some
      * time to finish first.
      */
-    private int sendNames(InodeId directory, Collection<Name> names) {
+    private int sendNames(InodeId directory, Collection<Name> names, int flags) {
         for (Name name : names) {
             for (int i = 0; i < IN_USE_LOOKS && requests.mayLock(directory); i++) {
                 LockSupport.parkNanos(IN_USE_NS);
             }
             expiring.put(Thread.currentThread(), new Expiring(directory, System.nanoTime()));
-            int result = sendName(directory, name);
+            int result = sendName(directory, name, flags);
             expiring.remove(Thread.currentThread());
             if (result != 0 && Errno.of(-result) != Errno.ENOENT) {
                 return result;
@@ -275,13 +289,13 @@ final class Notifier implements KernelCache {
         return 0;
     }
 
-    private int sendName(InodeId directory, Name name) {
+    private int sendName(InodeId directory, Name name, int flags) {
         NativeBuffer buffer = buffers.get();
         ByteBuffer bytes = buffer.bytes();
         int nameAt = OutHeader.SIZE + Notify.INVAL_ENTRY_SIZE;
         bytes.putLong(OutHeader.SIZE + Notify.PARENT, directory.value());
         bytes.putInt(OutHeader.SIZE + Notify.NAMELEN, name.length());
-        bytes.putInt(OutHeader.SIZE + Notify.ENTRY_FLAGS, Notify.EXPIRE_ONLY);
+        bytes.putInt(OutHeader.SIZE + Notify.ENTRY_FLAGS, flags);
         bytes.put(nameAt, name.bytes());
         bytes.put(nameAt + name.length(), (byte) 0);
         return send(buffer, Notify.INVAL_ENTRY, Notify.INVAL_ENTRY_SIZE + name.length() + 1);

@@ -553,6 +553,20 @@ final class TwoMountsTest {
         }
     }
 
+    /** The first kernel still has an entry for the directory's old name, and entries below it. */
+    @ParameterizedTest
+    @CsvSource({"done", "todo"})
+    void aDirectoryThatAnotherMountHasMovedCanBeMovedOn(String target) throws Exception {
+        String spool = "moved-to-" + target;
+        Files.createDirectories(Path.of(a, spool, "running"));
+        Files.createDirectories(Path.of(a, spool, "done"));
+        Files.createDirectories(Path.of(a, spool, "todo/job/input"));
+
+        Files.move(Path.of(b, spool, "todo/job"), Path.of(b, spool, "running/job"), ATOMIC_MOVE);
+        Files.move(Path.of(a, spool, "running/job"), Path.of(a, spool, target, "2"), ATOMIC_MOVE);
+        assertTrue(Files.isDirectory(Path.of(b, spool, target, "2/input")));
+    }
+
     /** Returns 1 when the rename succeeds, else 0. */
     private static int claims(Path mount, Path old, Path claimed, Random random)
             throws IOException {
