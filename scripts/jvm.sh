@@ -50,16 +50,18 @@ jvm_flags() {
         grep -qsE '\[(always|madvise)\]' /sys/kernel/mm/transparent_hugepage/enabled; then
         JVM_FLAGS+=(-XX:+UseTransparentHugePages)
     fi
+    # In a server, C2 pays only where it has a core to spare (docs/decisions/0060). The cache of a package (KEELFS_IMAGE)
+    # is always trained with C2: a cache from a training without C2 would keep the hot methods in C1 on every host.
+    if [[ "$1" == @(storage-node|metadata-server) ]] && [ "$(nproc)" -lt 4 ] && [ -z "${KEELFS_IMAGE:-}" ]; then
+        JVM_FLAGS+=(-XX:TieredStopAtLevel=1)
+    fi
     case "$1" in
         storage-node)
             JVM_FLAGS+=(-Xms48m -Xmn16m -XX:MaxRAMPercentage=6.25 -XX:ErgoHeapSizeLimit=1g -XX:MaxDirectMemorySize=512m)
-            # C2 pays only where it has a core to spare (docs/decisions/0060). The cache of a package (KEELFS_IMAGE) is
-            # always trained with C2: a cache from a training without C2 would keep the hot methods in C1 on every host.
-            [ "$(nproc)" -ge 4 ] || [ -n "${KEELFS_IMAGE:-}" ] || JVM_FLAGS+=(-XX:TieredStopAtLevel=1)
             ;;
         metadata-server)
             JVM_FLAGS+=(-Xms56m -Xmn16m -XX:MaxRAMPercentage=25 -XX:ErgoHeapSizeLimit=2g
-                -XX:MaxDirectMemorySize=128m -XX:TieredStopAtLevel=1)
+                -XX:MaxDirectMemorySize=128m)
             ;;
         # About 60 MiB, and 1 to 2 kB for each leased inode (inodes-max). C2 inlines half as much as by default: it
         # then takes 13 s of CPU instead of 22 for the first 10,000 shared files, and nothing is slower afterwards.
