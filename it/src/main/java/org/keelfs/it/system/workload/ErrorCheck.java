@@ -57,7 +57,11 @@ final class ErrorCheck {
             case EINTR -> killsProcesses;
             case ENOTCONN -> !process.isConnected();
             case EDQUOT -> quotaIsTight;
-            case ENOSPC -> faults.wasFullSince(beganNs - SPACE_NOTICE_NS);
+            // A descriptor reports a lost write at its next fsync or close, however late that is.
+            case ENOSPC ->
+                    faults.wasFullSince(
+                            (isOfEarlierWrite(failure) ? process.startedNs() : beganNs)
+                                    - SPACE_NOTICE_NS);
             case ESTALE, ENOENT -> sawAbsence;
             case EIO -> reportsEarlierLoss(mount, process, failure) || sawAbsence;
             default -> false;
@@ -70,7 +74,7 @@ final class ErrorCheck {
      */
     private boolean reportsEarlierLoss(MountHost mount, UserProcess process, FailedCall failure) {
         boolean isSync = failure.request().startsWith("fsync");
-        boolean reports = isSync || String.valueOf(failure.getMessage()).endsWith("write was lost");
+        boolean reports = isSync || isOfEarlierWrite(failure);
         boolean excused =
                 reports
                         && mayLose()
@@ -79,6 +83,10 @@ final class ErrorCheck {
             mount.onLossReported(failure.inode());
         }
         return excused;
+    }
+
+    private static boolean isOfEarlierWrite(FailedCall failure) {
+        return String.valueOf(failure.getMessage()).endsWith("write was lost");
     }
 
     /** Judges the failed write-back of a mapped page, which belongs to no process. */
