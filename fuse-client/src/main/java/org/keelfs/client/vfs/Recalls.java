@@ -77,13 +77,13 @@ final class Recalls implements RecallTarget {
     }
 
     /**
-     * Keeps no lease on a file whose pages applications could modify, because they would do so
-     * without a WRITE lease.
+     * Keeps no lease on a file that is open for writing. Applications could modify its pages
+     * without a WRITE lease, and only files without a lease get theirs back in batches.
      */
     @Override
     public LeaseMode modeToKeep(InodeId inode, LeaseMode keep) {
         FileState state = states.ifPresent(inode);
-        return state != null && state.needsWriteToRead() ? LeaseMode.NONE : keep;
+        return state != null && state.handles.fillsOnlyUnderWrite() ? LeaseMode.NONE : keep;
     }
 
     @Override

@@ -53,15 +53,14 @@ final class SharedFileScenesTest {
     @Scene("programs=0")
     void readersWithWritableHandlesShareTheFile(Simulation run) {
         open(run);
-        files.forEach(file -> file.read(0, PAGE_BYTES));
-        assertModes(run, LeaseMode.READ);
+        readEverywhere(run);
         close();
     }
 
     @Scene("programs=0")
     void aStoreIntoAMappingReachesTheOtherReader(Simulation run) {
         open(run);
-        files.forEach(file -> file.read(0, PAGE_BYTES));
+        readEverywhere(run);
         files.getFirst().store(0, page -> page[0] = 7);
         assertEquals(7, read(1, 0));
         close();
@@ -71,7 +70,7 @@ final class SharedFileScenesTest {
     @Scene("programs=0")
     void twoHostsBeginToUseAMappingAtOnce(Simulation run) {
         open(run);
-        files.forEach(file -> file.read(0, PAGE_BYTES));
+        readEverywhere(run);
         var other = later(() -> files.getLast().store(PAGE_BYTES, page -> page[0] = 8));
         files.getFirst().store(0, page -> page[0] = 7);
         other.join();
@@ -285,6 +284,14 @@ final class SharedFileScenesTest {
         }
         hosts.forEach(
                 host -> files.add(host.process().open(inode, READ_WRITE | DIRECT | DATA_SYNC)));
+    }
+
+    /** The creator keeps no lease when it returns WRITE, and gets READ in the second round. */
+    private void readEverywhere(Simulation run) {
+        for (int round = 0; round < 2; round++) {
+            files.forEach(file -> file.read(0, PAGE_BYTES));
+        }
+        assertModes(run, LeaseMode.READ);
     }
 
     private void openDirect(Simulation run) {
