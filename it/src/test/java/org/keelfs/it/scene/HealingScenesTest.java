@@ -219,6 +219,30 @@ final class HealingScenesTest {
         assertTrue(VirtualTime.await(60 * S, () -> !writer.isAlive()));
     }
 
+    /**
+     * The truncation deletes the copy, and the chunk from which it is made, while the server is
+     * recording the copy for a write-back.
+     */
+    @Scene("programs=0 servers=3 delay-us=1000 dirty-ms=20 sync-us=2000")
+    void aTruncationDoesNotWaitForTheCopyThatItDeletes(Simulation run) {
+        var shell = MountShell.on(run, 1);
+        for (long delayNs = 10 * MS; delayNs < 30 * MS; delayNs += MS / 4) {
+            shell.write("file", 0, chunk);
+            shell.copy("file", "copy");
+            try (Descriptor source = shell.open("file")) {
+                source.truncate(0); // The copy now has the only reference to the chunk.
+            }
+            try (Descriptor copy = shell.open("copy")) {
+                var _ = copy.write(0, new byte[SECTOR_BYTES], true);
+                VirtualTime.sleep(delayNs);
+                long startNs = System.nanoTime();
+                copy.truncate(0);
+                copy.fsync(false);
+                assertTrue(System.nanoTime() - startNs < 2 * S, "after " + delayNs + " ns");
+            }
+        }
+    }
+
     private void createCopy(Simulation run) {
         var shell = MountShell.on(run, 1);
         shell.write("file", 0, chunk);

@@ -476,6 +476,11 @@ public final class Layouts {
     }
 
     private Layout.Builder describe(Work work, LayoutWant want, ChunkResult answer, ChunkRow row) {
+        ChunkRow origin = log.read(tables -> Copies.originOf(tables, row));
+        if (row.origin() != null && origin == null) {
+            // A truncation has deleted the copy since it was recorded. Its seal would never end.
+            return refusal(want, Errno.EAGAIN).toBuilder();
+        }
         Asker asker = work.asker;
         Hint hint = answer.hint();
         boolean writable =
@@ -490,7 +495,7 @@ public final class Layouts {
         ByteString capability =
                 issuer.describe(
                         row,
-                        log.read(tables -> Copies.originOf(tables, row)),
+                        origin,
                         asker.session().value(),
                         asker.certificate(),
                         hint,
