@@ -171,7 +171,7 @@ public final class OpenHandles {
     }
 
     /** The inode does not exist any more. */
-    void markGone() {
+    public void markGone() {
         gone = true;
     }
 

@@ -316,6 +316,9 @@ final class Recalls implements RecallTarget {
                     conflicts.add(inode);
                 }
             }
+            if (unreachable) {
+                state.handles.markGone(); // Otherwise its pending size would count as a loss.
+            }
             // From now on a writer notices the loss, and drops the bytes that it still adds.
             state.lose();
         }

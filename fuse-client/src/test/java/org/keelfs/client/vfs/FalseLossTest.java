@@ -119,6 +119,7 @@ class FalseLossTest {
     void anUnnamedFileThatWasClosedJustBeforeTheLossOfItsLeaseIsNoConflict() {
         closeUnnamedFileWithoutReply();
         mount.vfs.onSessionLost();
+        mount.vfs.sendSettled();
         assertEquals(0, mount.vfs.conflicts().report(InodeId::toString).getCount());
         assertEquals(List.of(), mount.vfs.finalFlush().lost());
     }
