@@ -6,7 +6,6 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.keelfs.base.FsException;
@@ -89,12 +88,8 @@ final class ReturnQueue {
      * Sends one call. Another thread sends the next one, because this thread already has its reply.
      */
     private void sendFirst() {
-        if (sendNext()) {
-            try {
-                session.execute(this::sendRest);
-            } catch (RejectedExecutionException _) {
-                sendRest(); // After unmount, each call fails at once and wakes its waiters.
-            }
+        if (sendNext() && !session.execute(this::sendRest)) {
+            sendRest(); // After unmount, each call fails at once and wakes its waiters.
         }
     }
 

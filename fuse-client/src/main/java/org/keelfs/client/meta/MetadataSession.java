@@ -1,9 +1,11 @@
 package org.keelfs.client.meta;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.Message;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
@@ -307,9 +309,19 @@ public final class MetadataSession implements AutoCloseable {
         return closed;
     }
 
-    /** Runs a task that may wait, on a thread of its own. */
-    public void execute(Runnable task) {
-        blocking.execute(task);
+    /**
+     * Runs a task that may wait, on a thread of its own.
+     *
+     * @return false if the task is dropped, because the client has shut down
+     */
+    @CanIgnoreReturnValue
+    public boolean execute(Runnable task) {
+        try {
+            blocking.execute(task);
+            return true;
+        } catch (RejectedExecutionException _) {
+            return false;
+        }
     }
 
     /**

@@ -1,6 +1,7 @@
 package org.keelfs.client.meta;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -102,6 +103,14 @@ final class SessionEndTest {
         assertEquals(
                 GetInodeReply.getDefaultInstance(), first.get(TIMEOUT_MS, TimeUnit.MILLISECONDS));
         assertEquals(2, session.id());
+    }
+
+    /** A recall may still be in progress when a command closes its client. */
+    @Test
+    void aClosedSessionDropsNewTasks() {
+        session.close();
+        mount.threads.shutdownNow();
+        assertFalse(session.execute(() -> {}));
     }
 
     @Test
