@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -211,8 +212,9 @@ final class LockCalls {
         blocking.execute(() -> finishInBackground(s));
     }
 
+    /** Only the shutdown of the client interrupts this. */
     private void finishInBackground(LockedInode s) {
-        while (true) {
+        while (!Thread.currentThread().isInterrupted()) {
             s.requestLock.lock();
             try {
                 finish(s);
@@ -222,7 +224,7 @@ final class LockCalls {
             } finally {
                 s.endRequests();
             }
-            pause(RETRY_PAUSE_MS);
+            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(RETRY_PAUSE_MS));
         }
     }
 

@@ -10,6 +10,7 @@ import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.Rpcs;
 
 /**
  * Performs one attempt of a call and decodes its reply on the event loop, where messages are
@@ -68,8 +69,12 @@ final class Arrival<Q extends Message, R extends Message> implements Consumer<Rp
         if (request == null || session.incarnation() != incarnation) {
             throw new RpcException(RpcStatus.UNREACHABLE, "the session has yet to resume");
         }
+        // A wait for a lock follows the reply, and only this one interrupt can end it.
+        boolean keepsInterrupt = method.equals(Rpcs.LOCK);
         ServerReplies.await(
-                        rpc.call(method, request, timeoutMs, this), "metadata server, " + method)
+                        rpc.call(method, request, timeoutMs, this),
+                        "metadata server, " + method,
+                        keepsInterrupt)
                 .release();
         if (message == null) {
             throw new RpcException(RpcStatus.UNREACHABLE, "the metadata server has changed");

@@ -11,6 +11,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.LockOrder;
 import org.keelfs.base.Plural;
 import org.keelfs.base.WaitRank;
+import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 
@@ -34,11 +35,26 @@ final class ServerReplies {
      * expires at its deadline and a second timer would cost each call a thread switch.
      */
     static <T> T await(CompletableFuture<T> future, String what) {
+        return await(future, what, false);
+    }
+
+    /**
+     * Like {@link #await(CompletableFuture, String)}.
+     *
+     * @param keepsInterrupt whether an interrupt stays pending if the reply arrives in time
+     */
+    static <T> T await(CompletableFuture<T> future, String what, boolean keepsInterrupt) {
         LockOrder.beforeWait(WaitRank.SERVER);
         try {
             return future.get();
         } catch (InterruptedException e) {
-            return awaitInterrupted(future, what);
+            try {
+                return awaitInterrupted(future, what);
+            } finally {
+                if (keepsInterrupt) {
+                    Thread.currentThread().interrupt();
+                }
+            }
         } catch (ExecutionException | CancellationException e) {
             throw unwrap(e);
         }

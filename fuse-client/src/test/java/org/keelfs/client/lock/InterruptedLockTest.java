@@ -6,16 +6,20 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.google.protobuf.MessageLite;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.function.Executable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.client.api.Job;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.meta.QuietListener;
@@ -27,6 +31,9 @@ import org.keelfs.lock.LockResult.Status;
 import org.keelfs.lock.LockTableConfig;
 import org.keelfs.lock.RangeLock;
 import org.keelfs.model.InodeId;
+import org.keelfs.rpc.Rpc;
+import org.keelfs.rpc.RpcReply;
+import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.proto.MetadataProto.LockNoticeRequest;
 
 /** Programs that are interrupted while the mount asks the server for a lock. */
@@ -37,11 +44,24 @@ class InterruptedLockTest {
 
     private final EvictingLockServer server = new EvictingLockServer(600_000);
 
+    private final AtomicBoolean interruptsNextCall = new AtomicBoolean();
+
     @AutoClose
-    private final TestSession mount = new TestSession(server, new QuietListener(), TIMEOUT_MS);
+    private final TestSession mount = new TestSession(this::call, new QuietListener(), TIMEOUT_MS);
 
     private final MetadataSession session = mount.session;
     private final FileLocks locks = new FileLocks(session, mount.threads, 1, TIMEOUT_MS);
+
+    private CompletableFuture<RpcReply> call(
+            Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+        CompletableFuture<RpcReply> reply = server.call(method, body, payload, timeoutMs);
+        if (!method.equals(Rpcs.LOCK) || !interruptsNextCall.getAndSet(false)) {
+            return reply;
+        }
+        Thread.currentThread().interrupt();
+        return reply.thenApplyAsync(
+                same -> same, CompletableFuture.delayedExecutor(50, TimeUnit.MILLISECONDS));
+    }
 
     private static RequestedLock posix(long owner, long start, boolean waits) {
         return new RequestedLock(
@@ -107,6 +127,19 @@ class InterruptedLockTest {
         program.cancel(true);
 
         await().atMost(5, TimeUnit.SECONDS).until(() -> server.waitCount() == 0);
+    }
+
+    /** The kernel sends only one interrupt, so the program could not even be killed afterwards. */
+    @Test
+    void aSignalJustBeforeTheReplyEndsTheWait() {
+        openShared();
+        assertEquals(Status.DONE, otherLocks(LockKind.FLOCK, true));
+        interruptsNextCall.set(true);
+        Future<FsException> program =
+                mount.threads.submit(
+                        () -> assertThrows(FsException.class, () -> locks.lock(flock(true))));
+        await().atMost(5, TimeUnit.SECONDS).until(program::isDone);
+        assertEquals(Errno.EINTR, program.resultNow().errno());
     }
 
     /** The server has released the shared lock, as flock(2) does, but its answer is lost. */
