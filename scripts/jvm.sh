@@ -14,10 +14,20 @@ TRAINED_ARGS=(-XX:+UnlockExperimentalVMOptions -XX:+AOTCompileEagerly)
 # A JVM that records or makes a cache would warn of each class that it cannot keep, such as those of signed jars.
 TRAINING_ARGS=('-Xlog:aot*=error')
 
-# jvm_part COMMAND [SUBCOMMAND]: prints the part of Keelfs whose flags a command gets.
+# serves_mount ARGUMENT...: whether the command line of keelfs starts a process that serves a mount.
+serves_mount() {
+    local argument
+    [ "${1:-}" = mount ] || return
+    for argument in "$@"; do
+        [[ "$argument" != @(--restart|--help|-h) ]] || return
+    done
+}
+
+# jvm_part ARGUMENT...: prints the part of Keelfs whose flags a command gets.
 jvm_part() {
-    case "$1" in
-        storage-node | metadata-server | mount | up) printf '%s' "$1" ;;
+    case "${1:-}" in
+        storage-node | metadata-server | up) printf '%s' "$1" ;;
+        mount) if serves_mount "$@"; then printf mount; else printf cli; fi ;;
         coord) printf metadata-server ;;
         # With an option first, `node` runs a storage node. Its subcommands are short.
         node) if [[ "${2:-}" == --@(id|listen|dir)* ]]; then printf storage-node; else printf cli; fi ;;

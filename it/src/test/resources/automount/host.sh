@@ -70,7 +70,7 @@ systemd_init() { # ROOT JAVA_HOME FSTAB CACHES
         mount -t tmpfs tmpfs "$each"
     done
     ln -s /run /var/run
-    cp /run/checkout/scripts/{jvm.sh,debian/keelfs} /usr/lib/keelfs
+    cp /run/checkout/scripts/{jvm.sh,mount-supervisor,debian/keelfs} /usr/lib/keelfs
     # The guest has one slow processor, and its mounts are short-lived.
     echo KEELFS_JVM_FLAGS=-XX:TieredStopAtLevel=1 >>/usr/lib/keelfs/jvm.sh
     ln -s /run/checkout/target/dist/lib /usr/lib/keelfs/lib

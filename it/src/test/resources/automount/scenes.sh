@@ -16,7 +16,8 @@ says() { grep -q -- "$1" /run/said || { cat /run/said >&2 && return 1; }; }
 
 # has DIR TYPES: whether exactly these file systems are mounted on DIR, from the bottom up. Does not trigger a mount.
 has() { [ "$(awk -v dir="$1" '$2 == dir { print $3 }' /proc/mounts | xargs)" = "$2" ]; }
-daemon_of() { pgrep -f "Keelfs mount [^ ]* $1 "; }
+daemon_of() { pgrep -f "Keelfs mount [^ ]* $1( |$)"; }
+supervisor_of() { ps -o ppid= -p "$(daemon_of "$1")" | xargs; }
 is_idle() { has "$1" "$2" && fails daemon_of "$1"; }
 
 # write DIR TEXT: does not sync, so only a clean unmount saves the text.
@@ -46,7 +47,7 @@ unmounts_and_keeps_the_trigger() {
 }
 
 kill_mount() {
-    kill -9 "$(daemon_of "$1")"
+    kill -9 "$(supervisor_of "$1")" "$(daemon_of "$1")"
     await fails stat --file-system "$1"
     fails ls "$1"
     says 'not connected'
@@ -114,7 +115,7 @@ os.waitpid(pid, 0)
 END
     local daemon
     daemon="$(daemon_of "$1")"
-    is "$(ps -o sid=,tty= -p "$daemon" | xargs)" "$daemon ?"
+    is "$(ps -o sid=,tty= -p "$daemon" | xargs)" "$(supervisor_of "$1") ?"
     write "$1" detached
     sync "$1/file"
     umount "$1"

@@ -16,6 +16,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -158,33 +159,48 @@ public final class ConfigFile {
     public static String portable(Record config) {
         var out = new StringBuilder();
         for (RecordComponent component : config.getClass().getRecordComponents()) {
-            if (component.getType() == Path.class) {
-                continue;
-            }
             var key = SettingKey.of(component);
-            SettingKey.Suffix unit = key.unit();
-            Object value;
-            try {
-                value = component.getAccessor().invoke(config);
-            } catch (ReflectiveOperationException e) {
-                throw new IllegalStateException(e);
-            }
-            String text =
-                    unit != null && value instanceof Number number
-                            ? unit.format(number.longValue())
-                            : String.valueOf(value);
-            String usual = setting(component).value();
-            boolean derived =
-                    usual.equals(Setting.AUTO)
-                            && value instanceof Number number
-                            && number.longValue() == 0;
-            if (!derived && !text.equals(usual)) {
+            if (component.getType() != Path.class
+                    && text(config, component) instanceof String text
+                    && !text.equals(setting(component).value())) {
                 // YAML has the strings of JSON.
                 out.append(key.key()).append(": ");
-                out.append(value instanceof String ? new TextNode(text) : text).append('\n');
+                out.append(component.getType() == String.class ? new TextNode(text) : text)
+                        .append('\n');
             }
         }
         return out.toString();
+    }
+
+    /** All settings by their keys, as {@link #conclude} takes them. Paths are made absolute. */
+    public static Map<String, String> values(Record config) {
+        var values = new TreeMap<String, String>();
+        for (RecordComponent component : config.getClass().getRecordComponents()) {
+            if (text(config, component) instanceof String text) {
+                values.put(SettingKey.of(component).key(), text);
+            }
+        }
+        return values;
+    }
+
+    /** The value of a setting as a file has it, or null if it is still to be derived. */
+    private static @Nullable String text(Record config, RecordComponent component) {
+        Object value;
+        try {
+            value = component.getAccessor().invoke(config);
+        } catch (ReflectiveOperationException e) {
+            throw new IllegalStateException(e);
+        }
+        SettingKey.Suffix unit = SettingKey.of(component).unit();
+        return switch (value) {
+            case Path path -> path.toAbsolutePath().toString();
+            case Number number
+                    when number.longValue() == 0
+                            && setting(component).value().equals(Setting.AUTO) ->
+                    null;
+            case Number number when unit != null -> unit.format(number.longValue());
+            default -> String.valueOf(value);
+        };
     }
 
     /** The settings in a file, by key, without defaults. Throws {@link ConfigException}. */

@@ -93,7 +93,8 @@ public final class LeaseHolder {
         return phase == Phase.HELD || phase == Phase.LAST_TIME_SLICE;
     }
 
-    private boolean isClosing() {
+    /** Whether the return has passed the point at which the lease accepts any new use. */
+    public boolean isClosing() {
         return phase.compareTo(Phase.CLOSING) >= 0;
     }
 

@@ -101,14 +101,15 @@ public final class DaemonProcess {
                 });
     }
 
-    /**
-     * Leaves the session and the process group of the parent (setsid(2)), so that signals from its
-     * terminal no longer arrive. This process must not be the leader of a process group.
-     */
-    public static void startSession() {
-        if (call("setsid") < 0) {
-            LOG.warn("setsid failed, so this process stays in the session of its parent");
-        }
+    /** Sends standard output and standard error to an inherited descriptor from now on. */
+    public static void redirectOutput(int descriptor) {
+        int _ = call("dup2", descriptor, STANDARD_OUTPUT);
+        int _ = call("dup2", descriptor, STANDARD_ERROR);
+    }
+
+    /** Closes an inherited descriptor. */
+    public static void closeDescriptor(int descriptor) {
+        int _ = call("close", descriptor);
     }
 
     /** From now on, SIGTERM and SIGINT run {@code action} instead of terminating this process. */

@@ -188,6 +188,8 @@ public record ClusterReport(
      * @param operations by kind: read, write, fsync, metadata
      * @param conflicts number of files for which it has recently lost unsaved changes or locks
      * @param conflictPaths the most recent of these files
+     * @param restarts number of times that {@code keelfs mount --restart} has replaced its process
+     * @param crashes number of times that a new process has taken over after a crash
      */
     public record MountSummary(
             String mount,
@@ -205,7 +207,9 @@ public record ClusterReport(
             long session,
             boolean suspended,
             int conflicts,
-            List<String> conflictPaths) {}
+            List<String> conflictPaths,
+            int restarts,
+            int crashes) {}
 
     /**
      * Statistics for one kind of operation over the last few seconds.
@@ -245,7 +249,9 @@ public record ClusterReport(
                 mount.getSession(),
                 mount.getSuspended(),
                 mount.getConflicts().getCount(),
-                List.copyOf(mount.getConflicts().getPathsList()));
+                List.copyOf(mount.getConflicts().getPathsList()),
+                mount.getRestarts().getRestarts(),
+                mount.getRestarts().getCrashes());
     }
 
     /** Operations by kind. */

@@ -26,27 +26,22 @@ final class ProblemLines {
      * summarizes many of them.
      */
     private static final Map<String, String> MANY =
-            Map.of(
-                    "silent",
-                    "nodes are down: see keelfs node list",
-                    "port",
-                    "nodes cannot be reached from all hosts",
-                    "full",
-                    "nodes are almost full: see keelfs node list",
-                    "errors",
-                    "nodes had disk errors: see keelfs status --json",
-                    "slow",
-                    "nodes are slow: see keelfs status --json",
-                    "clock",
-                    "clocks are wrong: see keelfs status --json",
-                    "certificate",
-                    "certificates expire soon: see keelfs cluster certificates",
-                    "suspended",
-                    "mounts are suspended: see keelfs session list",
-                    "recall",
-                    "mounts have not returned recalled leases",
-                    "conflict",
-                    "mounts had conflicts: see keelfs status --json");
+            Map.ofEntries(
+                    Map.entry("silent", "nodes are down: see keelfs node list"),
+                    Map.entry("port", "nodes cannot be reached from all hosts"),
+                    Map.entry("full", "nodes are almost full: see keelfs node list"),
+                    Map.entry("errors", "nodes had disk errors: see keelfs status --json"),
+                    Map.entry("slow", "nodes are slow: see keelfs status --json"),
+                    Map.entry("clock", "clocks are wrong: see keelfs status --json"),
+                    Map.entry(
+                            "certificate",
+                            "certificates expire soon: see keelfs cluster certificates"),
+                    Map.entry("suspended", "mounts are suspended: see keelfs session list"),
+                    Map.entry("recall", "mounts have not returned recalled leases"),
+                    Map.entry("conflict", "mounts had conflicts: see keelfs status --json"),
+                    Map.entry(
+                            "crash", "mounts have crashed and recovered: see keelfs status --json"),
+                    Map.entry("restart", "mounts were restarted in the last hour"));
 
     private final List<Concern> lines;
 

@@ -9,11 +9,12 @@ import org.keelfs.base.Plural;
 import org.keelfs.base.Printable;
 import org.keelfs.wire.proto.MetadataProto.ConflictsValue;
 import org.keelfs.wire.proto.MetadataProto.MountStatus;
+import org.keelfs.wire.proto.MetadataProto.RestartsValue;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 
 /**
- * Describes suspended sessions, stuck lease recalls, conflicts and throttled clients for the status
- * and for alerts. None of these makes the cluster unhealthy.
+ * Describes suspended sessions, stuck lease recalls, conflicts, restarts of mounts and throttled
+ * clients for the status and for alerts. None of these makes the cluster unhealthy.
  */
 public final class SessionReport {
     /**
@@ -28,7 +29,8 @@ public final class SessionReport {
     public static boolean isNotable(MountStatus mount) {
         return mount.getSuspended()
                 || mount.getRecallMs() >= STUCK_MS
-                || mount.getConflicts().getCount() > 0;
+                || mount.getConflicts().getCount() > 0
+                || mount.getRestarts().getCrashedMs() != 0;
     }
 
     /** The lines for {@code keelfs status}. */
@@ -43,18 +45,32 @@ public final class SessionReport {
                                         .formatted(name(mount), mount.getSession()),
                                 Duration.ZERO));
             }
+            RestartsValue history = mount.getRestarts();
+            if (history.getLastMs() > history.getCrashedMs()) {
+                String text =
+                        "%s was restarted at %s, and runs version %s"
+                                .formatted(
+                                        name(mount),
+                                        time(history.getLastMs()),
+                                        Printable.of(mount.getVersion()));
+                all.add(new Concern("restart:" + mount.getSession(), text, Duration.ZERO));
+            }
         }
         return ProblemLines.summedUp(all);
     }
 
     /**
-     * One alert for each mount with recent conflicts, each stuck recall, and each throttled holder.
+     * One alert for each mount with recent conflicts or a recent crash, each stuck recall, and each
+     * throttled holder.
      */
     public static List<Concern> alerts(StatusReply status) {
         var alerts = new ArrayList<Concern>();
         for (MountStatus mount : status.getMountsList()) {
             if (mount.getConflicts().getCount() > 0) {
                 alerts.add(conflicts(mount));
+            }
+            if (mount.getRestarts().getCrashedMs() != 0) {
+                alerts.add(crash(mount));
             }
             if (!mount.getSuspended() && mount.getRecallMs() >= STUCK_MS) {
                 alerts.add(stuck(mount));
@@ -110,12 +126,31 @@ public final class SessionReport {
                                 Plural.of(conflicts.getCount(), "file"),
                                 Printable.of(String.join(", ", conflicts.getPathsList())),
                                 conflicts.getCount() > conflicts.getPathsCount() ? ", ..." : "",
-                                Instant.ofEpochMilli(conflicts.getLastMs())
-                                        .truncatedTo(ChronoUnit.SECONDS));
+                                time(conflicts.getLastMs()));
         return new Concern(
                 "conflict:" + mount.getSession() + ":" + conflicts.getLastMs(),
                 text,
                 Duration.ZERO);
+    }
+
+    private static Concern crash(MountStatus mount) {
+        RestartsValue history = mount.getRestarts();
+        String text =
+                "crash: %s crashed at %s (%s so far), and a new process has taken over; %s"
+                        .formatted(
+                                name(mount),
+                                time(history.getCrashedMs()),
+                                Plural.of(history.getCrashes(), "crash", "crashes"),
+                                history.getLostFiles() == 0
+                                        ? "no change was lost"
+                                        : Plural.of(history.getLostFiles(), "file")
+                                                + " may have lost unsaved changes or locks: see its log");
+        return new Concern(
+                "crash:" + name(mount) + ":" + history.getCrashedMs(), text, Duration.ZERO);
+    }
+
+    private static Instant time(long epochMs) {
+        return Instant.ofEpochMilli(epochMs).truncatedTo(ChronoUnit.SECONDS);
     }
 
     private static String name(MountStatus mount) {

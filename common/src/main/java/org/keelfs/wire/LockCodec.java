@@ -41,7 +41,8 @@ public final class LockCodec {
         }
     }
 
-    private static LockSet set(List<RangeLock> locks, boolean delegated) {
+    /** Encodes the locks of one inode, and whether their session grants them itself. */
+    public static LockSet set(List<RangeLock> locks, boolean delegated) {
         LockSet.Builder set = LockSet.newBuilder().setDelegated(delegated);
         locks.forEach(lock -> set.addLocks(encode(lock)));
         return set.build();
@@ -76,11 +77,13 @@ public final class LockCodec {
         };
     }
 
-    private static List<RangeLock> locks(SessionId session, LockSet set) {
+    /** Decodes a set of locks that belong to this session. */
+    public static List<RangeLock> locks(SessionId session, LockSet set) {
         return set.getLocksList().stream().map(value -> decode(session, value)).toList();
     }
 
-    private static LockValue encode(RangeLock lock) {
+    /** Encodes a held or requested lock. */
+    public static LockValue encode(RangeLock lock) {
         return LockValue.newBuilder()
                 .setSession(lock.owner().session().value())
                 .setFlock(lock.owner().kind() == LockKind.FLOCK)
@@ -92,7 +95,12 @@ public final class LockCodec {
                 .build();
     }
 
-    private static RangeLock decode(SessionId session, LockValue value) {
+    /**
+     * Decodes a lock that belongs to this session.
+     *
+     * @throws IllegalArgumentException if its range is not valid
+     */
+    public static RangeLock decode(SessionId session, LockValue value) {
         LockKind kind = value.getFlock() ? LockKind.FLOCK : LockKind.POSIX;
         if (value.getStart() < 0 || value.getEnd() < value.getStart()) {
             throw new IllegalArgumentException("a lock without a valid range");

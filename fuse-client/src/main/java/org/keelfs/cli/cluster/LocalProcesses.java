@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.keelfs.base.Poll;
 import org.keelfs.cli.host.Launcher;
+import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 
@@ -166,7 +167,13 @@ final class LocalProcesses {
         for (String name : names) {
             long pid = running(name);
             if (pid != 0) {
-                String line = "kill -" + signal + " " + pid;
+                // The supervisor of a mount would otherwise replace a process that is killed.
+                long parent =
+                        ProcessHandle.of(pid)
+                                .map(MountTable::supervisorOr)
+                                .map(ProcessHandle::pid)
+                                .orElse(pid);
+                String line = "kill -" + signal + " " + (signal.equals("TERM") ? parent : pid);
                 int _ = new ProcessBuilder("bash", "-c", line).start().waitFor();
             }
         }

@@ -22,6 +22,7 @@ import org.keelfs.cli.output.Table;
 import org.keelfs.cli.session.AdminConfig;
 import org.keelfs.cli.session.AdminConnection;
 import org.keelfs.cli.volume.VolumeCommand;
+import org.keelfs.client.activity.Processes;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.fuse.kernel.MountPoint;
 import org.keelfs.rpc.MemberList;
@@ -265,6 +266,7 @@ final class LocalStart {
                 && processes.running(name) != 0
                 && ProcessHandle.of(processes.running(name))
                         .filter(MountTable::isConnected)
+                        .filter(process -> !Processes.isStopped((int) process.pid()))
                         .isPresent()
                 && !isMounted(name)) {
             // The old process still serves a container, and exits together with it.

@@ -14,6 +14,9 @@ public final class Launcher {
     /** The class that the script runs. */
     public static final String MAIN_CLASS = "org.keelfs.cli.Keelfs";
 
+    /** The file name of the script that is the parent of a mount's processes. */
+    public static final String SUPERVISOR = "mount-supervisor";
+
     private Launcher() {}
 
     /** Runs a server in this process until the server stops, and returns its exit code. */

@@ -5,6 +5,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Optional;
@@ -113,18 +114,40 @@ public final class MountTable {
     }
 
     /**
-     * Finds the process that serves a mount by its command line. A process that a newer one has
-     * taken over from is ignored.
+     * Finds the process that runs for as long as a mount does, by its command line. This is the
+     * mount's supervisor if it has one. A mount that a newer one has taken over from is ignored.
      */
     public static Optional<ProcessHandle> processOf(Path mountPoint) {
+        ProcessHandle own = supervisorOr(ProcessHandle.current());
         return ProcessHandle.allProcesses()
-                .filter(process -> process.pid() != ProcessHandle.current().pid())
                 .filter(process -> serves(procOf(process), mountPoint))
+                .map(MountTable::supervisorOr)
+                .filter(process -> !process.equals(own))
                 .filter(
                         process ->
                                 openFiles(process)
                                         .noneMatch(file -> file.endsWith("mount.lock (deleted)")))
-                .findFirst();
+                .max(Comparator.comparing(MountTable::hasStateDir));
+    }
+
+    private static boolean hasStateDir(ProcessHandle process) {
+        return stateDirOf(process).isPresent();
+    }
+
+    /** Returns the supervisor of a mount's process, or the process itself if it has none. */
+    public static ProcessHandle supervisorOr(ProcessHandle process) {
+        return process.parent().filter(MountTable::isSupervisor).orElse(process);
+    }
+
+    private static boolean isSupervisor(ProcessHandle process) {
+        return supervisorAt(arguments(procOf(process))) >= 0;
+    }
+
+    /** The position of the supervisor's script in a command line, or -1. */
+    private static int supervisorAt(List<String> arguments) {
+        return arguments.size() > 1 && arguments.get(1).endsWith("/" + Launcher.SUPERVISOR)
+                ? 1
+                : -1;
     }
 
     /**
@@ -162,8 +185,10 @@ public final class MountTable {
         return openFiles(process).anyMatch(Path.of("/dev/fuse")::equals);
     }
 
+    /** For a supervisor, these are the files of its children. */
     private static Stream<Path> openFiles(ProcessHandle process) {
-        return Stream.ofNullable(procOf(process).resolve("fd").toFile().listFiles())
+        return (isSupervisor(process) ? process.children() : Stream.of(process))
+                .flatMap(each -> Stream.ofNullable(procOf(each).resolve("fd").toFile().listFiles()))
                 .flatMap(Arrays::stream)
                 .flatMap(link -> Stream.ofNullable(target(link.toPath())));
     }
@@ -235,8 +260,15 @@ public final class MountTable {
 
     private static boolean serves(Path proc, Path mountPoint) {
         List<String> arguments = arguments(proc);
-        int main = arguments.indexOf(Launcher.MAIN_CLASS);
-        if (main < 0 || arguments.size() <= main + 1 || !arguments.get(main + 1).equals("mount")) {
+        // The supervisor's arguments are the launcher and its arguments.
+        int main =
+                supervisorAt(arguments) >= 0
+                        ? supervisorAt(arguments) + 1
+                        : arguments.indexOf(Launcher.MAIN_CLASS);
+        if (main < 0
+                || arguments.size() <= main + 1
+                || !arguments.get(main + 1).equals("mount")
+                || arguments.contains("--restart")) {
             return false;
         }
         Path directory = target(proc.resolve("cwd"));

@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
@@ -19,10 +20,13 @@ import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.session.ClientSettings;
 import org.keelfs.client.mount.Mount;
 import org.keelfs.client.mount.MountConfig;
+import org.keelfs.client.mount.Successor;
+import org.keelfs.client.mount.Supervisor;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.fuse.kernel.MountPoint;
 import org.keelfs.process.BootWaits;
 import org.keelfs.process.DaemonProcess;
+import org.keelfs.wire.proto.RestartProto.MountHead;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Command;
@@ -32,11 +36,18 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs mount}. */
 @Command(
         name = "mount",
-        footer = "%nExample: keelfs mount main /mnt/keelfs",
+        customSynopsis = {
+            "keelfs mount [-o OPTIONS] [--config FILE | --dir CLUSTER_DIR] VOLUME DIR",
+            "       keelfs mount --restart [--json] DIR"
+        },
+        footer = {
+            "%nExample: keelfs mount main /mnt/keelfs",
+            "Example: keelfs mount --restart /mnt/keelfs"
+        },
         description = {
             "Mounts a volume and serves it until it is unmounted or stopped by a signal.",
             "`keelfs umount DIR`, SIGTERM and SIGINT flush all changes and unmount.",
-            "A mount on DIR whose process has died is replaced."
+            "If the process crashes, a new one takes over. A dead mount on DIR is replaced."
         })
 public final class MountCommand implements Callable<Integer> {
     private static final Logger LOG = LoggerFactory.getLogger(MountCommand.class);
@@ -45,11 +56,17 @@ public final class MountCommand implements Callable<Integer> {
     private static final int LINKS_MAX = 40;
 
     @Parameters(
+            index = "0",
+            arity = "0..1",
             paramLabel = "VOLUME",
             description = "Name of the volume, or VOLUME:/PATH for one of its directories.")
     String source = "";
 
-    @Parameters(paramLabel = "DIR", description = "An existing directory.")
+    @Parameters(
+            index = "1",
+            arity = "0..1",
+            paramLabel = "DIR",
+            description = "An existing directory.")
     Path directory = Path.of("");
 
     @Option(
@@ -78,24 +95,73 @@ public final class MountCommand implements Callable<Integer> {
                             + " is the configuration.")
     @Nullable Path dir;
 
-    /**
-     * For mount.keelfs, which cannot use setsid(1): until the volume is mounted, autofs blocks
-     * every process that touches the mount point from outside the automounter's process group.
-     */
-    @Option(names = "--setsid-when-mounted", hidden = true)
-    boolean setsidWhenMounted;
+    @Option(
+            names = "--restart",
+            description =
+                    "Replace the process of the mount at DIR with a new one, which runs the installed"
+                            + " version and reads the configuration again. Applications only pause.")
+    boolean restart;
+
+    @Option(names = "--json", description = "With --restart: print the result as JSON.")
+    boolean json;
 
     @Override
     public Integer call() throws IOException {
+        boolean hasTwoWords = !directory.toString().isEmpty();
+        if (restart) {
+            if (source.isEmpty()
+                    || hasTwoWords
+                    || !options.isEmpty()
+                    || config != null
+                    || dir != null) {
+                throw new CliException(
+                        ExitCode.USAGE,
+                        "--restart needs the mount point and nothing else: keelfs mount --restart DIR");
+            }
+            return MountRestart.run(withoutLinks(Path.of(source)), json);
+        }
+        if (!hasTwoWords || json) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    json
+                            ? "--json needs --restart"
+                            : "name the volume and the directory: keelfs mount VOLUME DIR");
+        }
+        Supervisor supervisor = Supervisor.ofThisProcess().orElse(null);
+        return supervisor == null || supervisor.purpose() == Supervisor.Purpose.FIRST
+                ? mount(supervisor)
+                : takeOver(supervisor);
+    }
+
+    /** Must not access the mount point, because no other process may be serving it. */
+    private int takeOver(Supervisor supervisor) throws IOException {
+        MountHead head = supervisor.readHead();
+        // An edit of the configuration file must not keep the mount from recovering after a crash.
+        MountConfig concluded =
+                supervisor.purpose() == Supervisor.Purpose.STANDBY
+                        ? settings(Path.of(head.getMountPoint())).conclude()
+                        : ConfigFile.conclude(
+                                MountConfig.class,
+                                head.getConfigurationMap(),
+                                Map.of(),
+                                "the previous process");
+        return Successor.run(prepare(concluded), supervisor, head);
+    }
+
+    private static MountConfig prepare(MountConfig concluded) throws IOException {
+        concluded.applyMemoryLimits();
+        openAllJars();
+        return concluded;
+    }
+
+    private int mount(@Nullable Supervisor supervisor) throws IOException {
         Path named = withoutLinks(directory);
         if (MountTable.typeAt(named).isPresent() && MountTable.hasZombie(named)) {
-            MountPoint.abort(named); // Its watchdog was killed with it.
+            MountPoint.abort(named); // Its supervisor was killed with it.
         }
         boolean replacesDeadMount = MountPoint.isDead(named);
         Path mountPoint = replacesDeadMount ? named : freeMountPoint(named);
-        MountConfig concluded = settings(mountPoint).conclude();
-        concluded.applyMemoryLimits();
-        openAllJars();
+        MountConfig concluded = prepare(settings(mountPoint).conclude());
         BootWaits.awaitClock(concluded.cert());
         if (!replacesDeadMount) {
             leaveContainersToOldProcess(mountPoint, concluded.stateDir());
@@ -103,6 +169,7 @@ public final class MountCommand implements Callable<Integer> {
         return Mount.run(
                 concluded,
                 mountPoint,
+                supervisor,
                 () -> {
                     LOG.info("{} is mounted at {}", source, mountPoint);
                     if (!concluded.rack().isEmpty()) {
@@ -110,9 +177,7 @@ public final class MountCommand implements Callable<Integer> {
                                 "Reads prefer this host, then the rack {}",
                                 Printable.of(concluded.rack()));
                     }
-                    if (setsidWhenMounted) {
-                        DaemonProcess.startSession();
-                    }
+
                     DaemonProcess.ready();
                     if (replacesDeadMount) {
                         exportAgain(mountPoint);

@@ -38,7 +38,7 @@ public final class SyncCommand implements Callable<Integer> {
                 default ->
                         new CliException(
                                 ExitCode.UNSAVED,
-                                "not all changes of %s are saved (%s); keelfs status names conflicts and unreachable or full servers. A loss is reported only once, and lost data is kept in lost+found"
+                                "not all changes of %s are saved (%s); keelfs status names conflicts, crashes, and unreachable or full servers. A loss is reported only once. The mount's log names the files, and lost+found has the data that a conflict has cost"
                                         .formatted(mountPoint, e.errno()));
             };
         }

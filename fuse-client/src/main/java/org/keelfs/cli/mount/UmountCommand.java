@@ -14,6 +14,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
+import org.keelfs.base.Poll;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.CliException;
@@ -55,6 +56,8 @@ public final class UmountCommand implements Callable<Integer> {
      * time.
      */
     private static final long DISCONNECT_S = 5;
+
+    private static final int START_POLLS = 100;
 
     @Parameters(paramLabel = "DIR", description = "Mount point.")
     Path directory = Path.of("");
@@ -104,7 +107,15 @@ public final class UmountCommand implements Callable<Integer> {
             throw new CliException(
                     ExitCode.REFUSED, "the mount at " + directory + " belongs to another user");
         }
+        // A process that takes over after a crash may still be starting.
+        for (int i = 0; i < START_POLLS && stateDir.isEmpty() && process.get().isAlive(); i++) {
+            Poll.pause(Poll.INTERVAL);
+            stateDir = MountTable.stateDirOf(process.get());
+        }
         awaitEnd(process.get());
+        if (mounted.equals(MountPoint.mountedOn(mountPoint)) && MountPoint.isDead(mountPoint)) {
+            unmount(mountPoint, true); // It was stopped just after a crash.
+        }
         Optional<Path> unsaved =
                 stateDir.map(dir -> dir.resolve(Mount.UNSAVED_FILE)).filter(Files::exists);
         if (unsaved.isPresent()) {

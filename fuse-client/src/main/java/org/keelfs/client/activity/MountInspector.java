@@ -76,6 +76,15 @@ public final class MountInspector implements Inspector {
      */
     public static final String RELEASE_JOB = JOBS + ".release.";
 
+    /**
+     * Extended attribute that begins a planned restart when it is read. Its value is a {@link
+     * RestartState}. Only for root and the owner of the mount.
+     */
+    public static final String RESTART = "system.keelfs.restart";
+
+    /** Like {@link #RESTART}, but reading it begins nothing. */
+    public static final String RESTART_STATE = RESTART + ".state";
+
     /** XATTR_SIZE_MAX of Linux. */
     private static final int ANSWER_BYTES_MAX = 64 << 10;
 
@@ -180,6 +189,8 @@ public final class MountInspector implements Inspector {
                         && (text.equals(WAITS)
                                 || text.equals(PROCESSES)
                                 || text.startsWith(TRACE)
+                                || text.equals(RESTART)
+                                || text.equals(RESTART_STATE)
                                 || text.equals(JOBS)
                                 || text.startsWith(RELEASE_JOB)));
     }
@@ -228,7 +239,8 @@ public final class MountInspector implements Inspector {
         }
     }
 
-    private byte[] toJson(Object answer) {
+    /** Encodes the reply to a query. */
+    public byte[] toJson(Object answer) {
         try {
             return json.writeValueAsBytes(answer);
         } catch (JsonProcessingException e) {

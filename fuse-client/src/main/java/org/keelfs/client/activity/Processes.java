@@ -40,6 +40,29 @@ public final class Processes {
         return fields;
     }
 
+    /** Whether a signal such as SIGSTOP has stopped a process. */
+    public static boolean isStopped(int process) {
+        try {
+            return status(process).getOrDefault("State", "").startsWith("T");
+        } catch (IOException _) {
+            return false;
+        }
+    }
+
+    /** Whether a thread is in the PID namespace of this process, and not in a nested one. */
+    public static boolean sharesPidNamespace(int thread) {
+        try {
+            return pidNamespaceDepth(thread)
+                    == pidNamespaceDepth((int) ProcessHandle.current().pid());
+        } catch (IOException _) {
+            return false;
+        }
+    }
+
+    private static long pidNamespaceDepth(int thread) throws IOException {
+        return status(thread).getOrDefault("NSpid", "").chars().filter(c -> c == '\t').count();
+    }
+
     /** Returns the process ID of a thread, or the thread's own ID if it has exited. */
     static int ofThread(int thread) {
         try {

@@ -44,6 +44,11 @@ public final class Job {
         return id;
     }
 
+    /** The session ID of the job that has started this one, or 0 if there is none. */
+    public int parentId() {
+        return parent == null ? 0 : parent.id;
+    }
+
     /** False for {@link #NONE} and {@link #GATEWAY}. */
     public boolean canBeStopped() {
         return id != 0;

@@ -3,6 +3,7 @@ package org.keelfs.client.cache;
 import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
 import com.github.benmanes.caffeine.cache.RemovalCause;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiFunction;
@@ -161,6 +162,11 @@ public final class MetadataCache {
     /** Remembers an inode that this mount removed, with link count 0. */
     public void sawRemoved(Attributes last) {
         removed.put(last.inode(), last.withLinkCount(0));
+    }
+
+    /** The last attributes of all inodes that this mount has removed recently. */
+    public List<Attributes> allRemoved() {
+        return List.copyOf(removed.asMap().values());
     }
 
     /** Returns the last attributes of an inode that this mount removed recently, or null. */

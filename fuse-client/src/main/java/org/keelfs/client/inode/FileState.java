@@ -12,8 +12,10 @@ import org.keelfs.base.RankedLock;
 import org.keelfs.base.WaitRank;
 import org.keelfs.client.kernel.KernelAttributes;
 import org.keelfs.client.kernel.KernelPages;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
+import org.keelfs.wire.proto.RestartProto.InodeInUse;
 
 /**
  * Everything that this mount tracks about one inode in use: its open handles, what the kernel has
@@ -29,7 +31,7 @@ public final class FileState implements AutoCloseable {
     public final KernelPages pages = new KernelPages();
     public final KernelAttributes inKernel = new KernelAttributes(pages);
 
-    public final WriteErrors errors = new WriteErrors();
+    public final WriteErrors errors;
 
     /**
      * Held for writing while the server and this mount change the size and drop the bytes beyond
@@ -81,8 +83,9 @@ public final class FileState implements AutoCloseable {
     /**
      * @param states the table that holds this state
      */
-    FileState(InodeId inode, FileStates states) {
+    FileState(InodeId inode, FileStates states, MountRecord record) {
         this.inode = inode;
+        this.errors = new WriteErrors(inode, record);
         this.states = states;
         lock = new RankedLock(WaitRank.FILE, inode.value());
     }
@@ -249,6 +252,28 @@ public final class FileState implements AutoCloseable {
         if (file != null) {
             file.addAllocated(delta);
         }
+    }
+
+    // ---- restarts ----
+
+    /** Describes this state for a successor. It must have no pending modification. */
+    public InodeInUse.Builder describe() {
+        var described =
+                InodeInUse.newBuilder()
+                        .setInode(inode.value())
+                        .setUnnamedBytes(handles.unnamedBytes)
+                        .setMapped(pages.areMapped())
+                        .setFilled(pages.fills() > 0)
+                        .setWrittenBack(pages.wereWrittenBack);
+        return owned instanceof OwnedFile file ? described.setOwned(file.describe()) : described;
+    }
+
+    /** Takes over what {@link #describe} has returned in the previous process. */
+    public void inherit(InodeInUse described) {
+        handles.unnamedBytes = described.getUnnamedBytes();
+        pages.inherit(described.getMapped(), described.getFilled());
+        pages.wereWrittenBack = described.getWrittenBack();
+        owned = described.hasOwned() ? new OwnedFile(described.getOwned()) : null;
     }
 
     // ---- access time ----

@@ -6,6 +6,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 
@@ -16,6 +17,14 @@ import org.keelfs.model.InodeId;
 public final class FileStates {
     private final ConcurrentHashMap<InodeId, FileState> states = new ConcurrentHashMap<>();
     private final AtomicLong disowned = new AtomicLong();
+    private final MountRecord record;
+
+    /**
+     * @param record keeps the write-back errors for a successor
+     */
+    public FileStates(MountRecord record) {
+        this.record = record;
+    }
 
     /**
      * Returns the state of an inode, creating it if necessary. This is only for {@link
@@ -26,7 +35,7 @@ public final class FileStates {
     }
 
     private FileState made(InodeId inode) {
-        return new FileState(inode, this);
+        return new FileState(inode, this, record);
     }
 
     /** Releases the lock, and removes an idle state. */
@@ -35,7 +44,14 @@ public final class FileStates {
         if (state.isIdle() && !state.lock.hasQueuedThreads()) {
             // Check again, because errors are added without the lock.
             states.computeIfPresent(
-                    state.inode, (_, known) -> known == state && known.isIdle() ? null : known);
+                    state.inode,
+                    (_, known) -> {
+                        if (known != state || !known.isIdle()) {
+                            return known;
+                        }
+                        known.errors.onDiscarded();
+                        return null;
+                    });
         }
         state.lock.unlock();
     }

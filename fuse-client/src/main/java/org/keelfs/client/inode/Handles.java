@@ -12,12 +12,15 @@ import org.keelfs.base.BoundedMap;
 import org.keelfs.client.api.Job;
 import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.kernel.AppendFlags;
+import org.keelfs.client.restart.Fact.ListingEnd;
+import org.keelfs.client.restart.Fact.OpenHandle;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.model.InodeId;
 
 /**
  * The table of the mount's open file and directory handles, indexed by the number that the kernel
  * passes with each request. For a directory handle it keeps the end of the listing and the entries
- * that were read ahead. Handle numbers that were issued before a restart are unknown.
+ * that were read ahead. The handles are also kept in the {@link MountRecord}, for a successor.
  */
 public final class Handles {
     /** An open file, and the write-back errors that were reported through it. */
@@ -40,7 +43,7 @@ public final class Handles {
         public final AppendFlags appendFlags = new AppendFlags();
 
         /** Guarded by the lock of the inode's FileState. */
-        public int errorsSeen;
+        private int errorsSeen;
 
         /** Whether the file's lease was prefetched and no write has used this handle since. */
         volatile boolean prefetchUnused;
@@ -51,6 +54,15 @@ public final class Handles {
             this.flags = flags;
             this.cached = cached;
             this.errorsSeen = errorsSeen;
+        }
+
+        /** The number of the file's write-back errors that this handle has reported. */
+        public int errorsSeen() {
+            return errorsSeen;
+        }
+
+        private OpenHandle fact(long number) {
+            return new OpenHandle(number, inode, flags, cached, job.id(), errorsSeen);
         }
 
         /** Whether the handle was opened with O_DIRECT. */
@@ -72,6 +84,10 @@ public final class Handles {
      */
     static final int PAGES_MAX = 128;
 
+    /** Each process of a mount has 2^40 numbers. */
+    private static final int NUMBER_BITS = 40;
+
+    private final MountRecord record;
     private final ConcurrentHashMap<Long, FileHandle> files = new ConcurrentHashMap<>();
 
     /** Kept apart from {@link #files}, so that handles cost no periodic work once pinned. */
@@ -87,14 +103,40 @@ public final class Handles {
 
     private final AtomicLong next = new AtomicLong(NONE + 1);
 
+    public Handles(MountRecord record) {
+        this.record = record;
+    }
+
+    /**
+     * Skips the numbers of earlier processes. Those of closed handles must not be used either,
+     * because the kernel may send their RELEASE again.
+     */
+    public void followPredecessors(int count) {
+        next.set(((long) count << NUMBER_BITS) + 1);
+    }
+
+    /** Adds a new handle, and returns its number. */
     public long add(FileHandle handle) {
         long number = next.getAndIncrement();
+        put(number, handle);
+        return number;
+    }
+
+    /** Adds a handle under a given number, such as one that a predecessor has issued. */
+    public void put(long number, FileHandle handle) {
+        record.add(handle.fact(number));
         files.put(number, handle);
         awaitingPin.add(handle);
         if (handle.isWritable()) {
             writable.put(number, handle.inode);
         }
-        return number;
+    }
+
+    /** Records that a handle has reported this many errors. The caller has locked the file. */
+    public void onErrorsSeen(long number, FileHandle handle, int count) {
+        OpenHandle old = handle.fact(number);
+        handle.errorsSeen = count;
+        record.replace(old, handle.fact(number));
     }
 
     public @Nullable FileHandle file(long number) {
@@ -106,6 +148,7 @@ public final class Handles {
         FileHandle handle = files.remove(number);
         if (handle != null) {
             awaitingPin.remove(handle);
+            record.remove(handle.fact(number));
         }
         return handle;
     }
@@ -155,7 +198,9 @@ public final class Handles {
 
     /** Records where a listing ends, unless the listing has already begun. */
     public void beginStream(long number, long end) {
-        ends.putIfAbsent(number, end);
+        if (ends.putIfAbsent(number, end) == null) {
+            record.add(new ListingEnd(number, end));
+        }
     }
 
     /** Entries that the listing has read ahead, or null. */
@@ -170,7 +215,9 @@ public final class Handles {
 
     /** Forgets the state of a listing when its directory handle is closed or rewound. */
     public synchronized void endStream(long number) {
-        ends.remove(number);
+        if (ends.remove(number) instanceof Long end) {
+            record.remove(new ListingEnd(number, end));
+        }
         pages.remove(number);
     }
 }

@@ -2,6 +2,7 @@ package org.keelfs.client.inode;
 
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileSize;
+import org.keelfs.wire.proto.RestartProto.OwnedValues;
 
 /**
  * The size, times and allocated space of a file while this mount holds its WRITE lease. Writes
@@ -45,6 +46,24 @@ public final class OwnedFile {
         this.mtimeNs = attributes.mtimeNs();
         this.trimBound = trimBound;
         this.isMadeHere = isMadeHere;
+    }
+
+    /** Takes over a file that the previous process of this mount has owned and saved. */
+    OwnedFile(OwnedValues values) {
+        this.size = values.getSize();
+        this.sectors = values.getSectors();
+        this.mtimeNs = values.getMtimeNs();
+        this.trimBound = values.getTrimBound();
+        this.isMadeHere = false;
+    }
+
+    OwnedValues describe() {
+        return OwnedValues.newBuilder()
+                .setSize(size)
+                .setSectors(sectors)
+                .setMtimeNs(mtimeNs)
+                .setTrimBound(trimBound)
+                .build();
     }
 
     /** Returns the modification time, in nanoseconds since 1970. */

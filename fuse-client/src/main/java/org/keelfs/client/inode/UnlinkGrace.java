@@ -7,6 +7,7 @@ import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.keelfs.base.FsException;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.model.Attributes;
@@ -38,7 +39,7 @@ public final class UnlinkGrace {
     private static final long KEPT_NS = 3_000_000_000L;
 
     /** Maximum number of files in one pin or unpin request. The server accepts 1,024 commands. */
-    static final int BATCH_MAX = 512;
+    public static final int BATCH_MAX = 512;
 
     private record Kept(InodeId inode, long untilNs) {}
 
@@ -99,6 +100,11 @@ public final class UnlinkGrace {
         if (state == null || !state.handles.isPinned()) {
             overtaken.add(inode);
         }
+    }
+
+    /** The closed files for which an unpin has yet to be sent. */
+    public List<InodeId> awaitingUnpin() {
+        return Stream.concat(overtaken.stream(), closed.stream()).toList();
     }
 
     /** Records that this mount has removed the last link of a pinned file. Takes no lock. */
@@ -204,7 +210,10 @@ public final class UnlinkGrace {
         }
     }
 
-    private void keepPinned(InodeId inode) {
+    /**
+     * Begins a grace period for a file that the server may have pinned, and unpins it afterwards.
+     */
+    public void keepPinned(InodeId inode) {
         try (FileState state = access.lock(inode)) {
             if (!state.handles.isGone()) {
                 state.handles.pinned(true);

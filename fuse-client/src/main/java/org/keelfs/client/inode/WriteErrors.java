@@ -2,12 +2,21 @@ package org.keelfs.client.inode;
 
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
+import org.keelfs.client.restart.Fact.WriteError;
+import org.keelfs.client.restart.MountRecord;
+import org.keelfs.model.InodeId;
 
 /**
  * Write-back errors of one inode. fsync(2) reports each one once to every handle, like errseq_t of
  * Linux. Thread-safe: errors are added without the file's lock.
  */
 public final class WriteErrors {
+    private final InodeId inode;
+    private final MountRecord record;
+
+    /** What the {@link #record} has of these errors. */
+    private @Nullable WriteError recorded;
+
     private int count;
 
     /** Number of errors that some fsync(2) has reported. */
@@ -21,9 +30,47 @@ public final class WriteErrors {
 
     private @Nullable Errno last;
 
+    WriteErrors(InodeId inode, MountRecord record) {
+        this.inode = inode;
+        this.record = record;
+    }
+
     public synchronized void add(Errno errno) {
         count++;
         last = errno;
+        updateRecord();
+    }
+
+    /** Takes over the errors that a predecessor has recorded, unless a newer version is known. */
+    public synchronized void inherit(WriteError error) {
+        if (error.count() >= count) {
+            count = error.count();
+            told = error.told();
+            toldToSync[0] = error.toldToOthers();
+            toldToSync[1] = error.toldToOwner();
+            last = error.last();
+            updateRecord();
+        }
+    }
+
+    private void updateRecord() {
+        if (last != null) {
+            var now = new WriteError(inode, last, count, told, toldToSync[0], toldToSync[1]);
+            record.replace(recorded, now);
+            recorded = now;
+        }
+    }
+
+    /** Called when the inode's state is discarded, because no application can miss an error. */
+    synchronized void onDiscarded() {
+        if (recorded != null) {
+            record.remove(recorded);
+        }
+    }
+
+    /** The number of errors so far. */
+    public synchronized int count() {
+        return count;
     }
 
     /** The last error if the handle has not reported all errors, else null. */
@@ -34,6 +81,7 @@ public final class WriteErrors {
     /** Marks all errors so far as reported by a handle, and returns their number. */
     public synchronized int tell() {
         told = count;
+        updateRecord();
         return count;
     }
 
@@ -42,6 +90,7 @@ public final class WriteErrors {
         int caller = owner ? 1 : 0;
         boolean isNew = count != told && count != toldToSync[caller];
         toldToSync[caller] = count;
+        updateRecord();
         return isNew;
     }
 

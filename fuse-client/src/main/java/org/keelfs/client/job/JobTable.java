@@ -1,14 +1,20 @@
 package org.keelfs.client.job;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.client.api.FileServer;
 import org.keelfs.client.api.Job;
 import org.keelfs.client.job.ProcessTable.ProcessStatus;
+import org.keelfs.client.restart.Fact.KnownJob;
+import org.keelfs.client.restart.Fact.StartedBy;
+import org.keelfs.client.restart.MountRecord;
 
 /**
  * Maps a process to its job, that is, its POSIX session. A job and its ancestors are looked up at
@@ -48,8 +54,69 @@ final class JobTable {
     /** The job that has started a process, by process ID; see {@link #noteChildren}. */
     private final Map<Integer, Job> startedBy = new ConcurrentHashMap<>();
 
-    JobTable(ProcessTable processes) {
+    private final MountRecord record;
+
+    JobTable(ProcessTable processes, MountRecord record) {
         this.processes = processes;
+        this.record = record;
+    }
+
+    /**
+     * Takes over the jobs of the previous process, whose ancestry the process table may no longer
+     * show.
+     *
+     * @return the job for each ID in these facts
+     */
+    IntFunction<Job> inherit(MountRecord.Facts facts) {
+        Map<Integer, Integer> parents = new HashMap<>();
+        facts.of(KnownJob.class).forEach(known -> parents.put(known.job(), known.parent()));
+        Map<Integer, Job> jobs = new HashMap<>(Map.of(0, Job.GATEWAY));
+        IntFunction<Job> jobOf = id -> inherited(id, parents, jobs);
+        facts.of(KnownJob.class)
+                .map(KnownJob::job)
+                .forEach(id -> add(id, new LiveJob(jobOf.apply(id), processes.status(id), id)));
+        facts.of(StartedBy.class)
+                .forEach(each -> noteStart(each.process(), jobOf.apply(each.job())));
+        return jobOf;
+    }
+
+    /** Removes each parent as it goes, because reused session IDs could form a cycle. */
+    private static Job inherited(int id, Map<Integer, Integer> parents, Map<Integer, Job> jobs) {
+        if (jobs.get(id) instanceof Job known) {
+            return known;
+        }
+        Job parent =
+                parents.remove(id) instanceof Integer parentId && parentId != 0
+                        ? inherited(parentId, parents, jobs)
+                        : null;
+        return jobs.computeIfAbsent(id, _ -> new Job(id, parent));
+    }
+
+    @CanIgnoreReturnValue
+    private LiveJob add(int session, LiveJob found) {
+        return bySession.computeIfAbsent(
+                session,
+                _ -> {
+                    if (found.job.canBeStopped()) {
+                        record.add(fact(found.job));
+                    }
+                    return found;
+                });
+    }
+
+    private static KnownJob fact(Job job) {
+        return new KnownJob(job.id(), job.parentId());
+    }
+
+    private void noteStart(int process, Job job) {
+        startedBy.compute(
+                process,
+                (_, old) -> {
+                    record.replace(
+                            old == null ? null : new StartedBy(process, old.id()),
+                            new StartedBy(process, job.id()));
+                    return job;
+                });
     }
 
     /** The job of a process or thread. */
@@ -64,8 +131,7 @@ final class JobTable {
         }
         LiveJob known = bySession.get(session);
         if (known == null) {
-            LiveJob found = inspect(session, thread, ancestorsLeft);
-            known = bySession.computeIfAbsent(session, _ -> found);
+            known = add(session, inspect(session, thread, ancestorsLeft));
         }
         known.missed = false;
         return known.job;
@@ -75,7 +141,7 @@ final class JobTable {
     void noteChildren(int thread) {
         Job job = of(thread);
         if (job.canBeStopped()) {
-            processes.children(thread).forEach(child -> startedBy.put(child, job));
+            processes.children(thread).forEach(child -> noteStart(child, job));
         }
     }
 
@@ -118,7 +184,12 @@ final class JobTable {
 
     /** Forgets the jobs in which neither this sweep nor the previous one found a process. */
     void sweep() {
-        startedBy.keySet().removeIf(process -> processes.sessionOf(process) == 0);
+        startedBy.forEach(
+                (process, job) -> {
+                    if (processes.sessionOf(process) == 0 && startedBy.remove(process, job)) {
+                        record.remove(new StartedBy(process, job.id()));
+                    }
+                });
         List<Integer> unsure = new ArrayList<>();
         bySession.forEach(
                 (session, live) -> {
@@ -147,6 +218,9 @@ final class JobTable {
         }
         boolean missedBefore = live.missed;
         live.missed = true;
+        if (missedBefore) {
+            record.remove(fact(live.job));
+        }
         return missedBefore ? null : live;
     }
 

@@ -1,5 +1,6 @@
 package org.keelfs.client.job;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -9,12 +10,19 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.IntFunction;
+import java.util.function.Predicate;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.Job;
 import org.keelfs.client.job.JobTable.LiveJob;
 import org.keelfs.client.job.ProcessTable.ProcessStatus;
+import org.keelfs.client.restart.Fact.JobStop;
+import org.keelfs.client.restart.Fact.LostData;
+import org.keelfs.client.restart.MountRecord;
+import org.keelfs.model.InodeId;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -31,6 +39,9 @@ import org.slf4j.LoggerFactory;
 public final class Jobs {
     private static final Logger LOG = LoggerFactory.getLogger(Jobs.class);
 
+    /** No handle has this number. */
+    private static final long LOST_COMMAND = 0;
+
     /** The reasons for which one job is stopped. Guarded by the {@link Jobs}. */
     private static final class Stop {
         boolean lostCommand;
@@ -46,16 +57,17 @@ public final class Jobs {
     }
 
     /** A process has lost dirty data, and does not know that while {@code isUnreported} is true. */
-    private record LostData(int process, BooleanSupplier isUnreported) {}
+    private record Loss(LostData fact, BooleanSupplier isUnreported) {}
 
     private final ProcessTable processes;
     private final JobTable table;
     private final String mountPoint;
+    private final MountRecord record;
 
     /** Changed only under this object's lock. */
     private final Map<Job, Stop> stops = new ConcurrentHashMap<>();
 
-    private final Map<Job, Set<LostData>> lostData = new ConcurrentHashMap<>();
+    private final Map<Job, Set<Loss>> lostData = new ConcurrentHashMap<>();
 
     private volatile Consumer<Job> beforeStopEnds = _ -> {};
 
@@ -63,16 +75,39 @@ public final class Jobs {
      * Creates the job registry of a mount.
      *
      * @param mountPoint the directory to show in the logged command for releasing a job
+     * @param record keeps the jobs and their stops for a successor
      */
-    public Jobs(ProcessTable processes, String mountPoint) {
+    public Jobs(ProcessTable processes, String mountPoint, MountRecord record) {
         this.processes = processes;
-        this.table = new JobTable(processes);
+        this.record = record;
+        this.table = new JobTable(processes, record);
         this.mountPoint = mountPoint;
     }
 
     /** For a client that serves no other processes. All of its calls belong to {@link Job#NONE}. */
     public static Jobs none() {
-        return new Jobs(ProcessTable.NONE, "");
+        return new Jobs(ProcessTable.NONE, "", MountRecord.NONE);
+    }
+
+    /**
+     * Takes over the jobs of the previous process of this mount, with their stops and the losses of
+     * which they have yet to learn.
+     *
+     * @param isUnreported gives the test of whether a file has an error that no fsync(2) has
+     *     reported
+     * @return the job for each ID in these facts
+     */
+    public IntFunction<Job> inherit(
+            MountRecord.Facts facts, Function<InodeId, BooleanSupplier> isUnreported) {
+        IntFunction<Job> jobOf = table.inherit(facts);
+        facts.of(JobStop.class).forEach(stop -> stop(jobOf.apply(stop.job()), stop.handle()));
+        facts.of(LostData.class)
+                .forEach(
+                        lost ->
+                                add(
+                                        jobOf.apply(lost.job()),
+                                        new Loss(lost, isUnreported.apply(lost.inode()))));
+        return jobOf;
     }
 
     /** Returns the call with its job. */
@@ -94,52 +129,74 @@ public final class Jobs {
     }
 
     private void reportLostData(Call call) {
-        if (lostData.get(call.job()) instanceof Set<LostData> losses
+        if (lostData.get(call.job()) instanceof Set<Loss> losses
                 && processes.status(call.pid()) instanceof ProcessStatus caller
-                && losses.removeIf(
-                        loss -> loss.process == caller.pid() && loss.isUnreported.getAsBoolean())) {
+                && forget(
+                        losses,
+                        loss ->
+                                loss.fact.process() == caller.pid()
+                                        && loss.isUnreported.getAsBoolean())) {
             throw new FsException(Errno.EIO, "an earlier write of this process was lost");
         }
     }
 
+    /** Returns whether any loss was forgotten. */
+    @CanIgnoreReturnValue
+    private boolean forget(Set<Loss> losses, Predicate<Loss> isOver) {
+        List<Loss> over = losses.stream().filter(isOver).filter(losses::remove).toList();
+        over.forEach(loss -> record.remove(loss.fact));
+        return !over.isEmpty();
+    }
+
     /**
-     * Data that this thread has written is lost. The next change by its process fails, unless
-     * fsync(2) has reported the loss by then.
+     * Data that this thread has written to a file is lost. The next change by its process fails,
+     * unless fsync(2) has reported the loss by then.
      */
-    public void onDataLost(Job job, int thread, BooleanSupplier isUnreported) {
+    public void onDataLost(Job job, int thread, InodeId inode, BooleanSupplier isUnreported) {
         if (job.canBeStopped()
                 && processes.sessionOf(thread) == job.id()
                 && processes.status(thread) instanceof ProcessStatus writer) {
-            lostData.compute(
-                    job,
-                    (_, known) -> {
-                        Set<LostData> losses =
-                                known == null ? ConcurrentHashMap.newKeySet() : known;
-                        losses.add(new LostData(writer.pid(), isUnreported));
-                        return losses;
-                    });
+            add(job, new Loss(new LostData(job.id(), writer.pid(), inode), isUnreported));
         }
+    }
+
+    private void add(Job job, Loss loss) {
+        lostData.compute(
+                job,
+                (_, known) -> {
+                    Set<Loss> losses = known == null ? ConcurrentHashMap.newKeySet() : known;
+                    record.add(loss.fact);
+                    losses.add(loss);
+                    return losses;
+                });
     }
 
     /** Stops a job whose command was cancelled after the job had got a successful reply. */
     public void onCommandLost(Job job) {
         if (table.live(job) != null) {
-            stop(job, stop -> stop.lostCommand = true);
+            stop(job, LOST_COMMAND);
         }
     }
 
     /** Stops a job that has lost the locks of this handle, until {@link #onClosed}. */
     public void onLockLost(Job job, long handle) {
         if (job.canBeStopped()) {
-            stop(job, stop -> stop.lockHandles.add(handle));
+            stop(job, handle);
         }
     }
 
-    private synchronized void stop(Job job, Consumer<Stop> addReason) {
-
+    /**
+     * @param handle the handle whose locks the job has lost, or {@link #LOST_COMMAND}
+     */
+    private synchronized void stop(Job job, long handle) {
         boolean isNew = !stops.containsKey(job);
         Stop stop = stops.computeIfAbsent(job, _ -> new Stop());
-        addReason.accept(stop);
+        record.add(new JobStop(job.id(), handle));
+        if (handle == LOST_COMMAND) {
+            stop.lostCommand = true;
+        } else {
+            stop.lockHandles.add(handle);
+        }
         job.setStopped(true);
         if (isNew) {
             LOG.error(
@@ -179,6 +236,7 @@ public final class Jobs {
         synchronized (this) {
             stops.forEach(
                     (job, stop) -> {
+                        record.remove(new JobStop(job.id(), handle));
                         if (stop.lockHandles.remove(handle)
                                 && stop.lockHandles.isEmpty()
                                 && !stop.lostCommand) {
@@ -206,7 +264,7 @@ public final class Jobs {
                         .orElseThrow(() -> new FsException(Errno.ENOENT, "no such job is stopped"));
         StoppedJob released = describe(job);
         FsException.require(belongsTo(job, uid, own), Errno.EPERM, "the job is another user's");
-        lostData.keySet().removeIf(each -> each.isWithin(job));
+        lostData.forEach((each, losses) -> forget(losses, _ -> each.isWithin(job)));
         end(job, "user " + Integer.toUnsignedString(uid) + " has released it");
         return released;
     }
@@ -238,7 +296,10 @@ public final class Jobs {
     private void end(Job job, String why) {
         beforeStopEnds.accept(job);
         job.setStopped(false);
-        stops.remove(job);
+        Objects.requireNonNull(stops.remove(job))
+                .lockHandles
+                .forEach(handle -> record.remove(new JobStop(job.id(), handle)));
+        record.remove(new JobStop(job.id(), LOST_COMMAND));
         LOG.info("Job {} is no longer stopped: {}", job.id(), why);
     }
 
@@ -249,10 +310,12 @@ public final class Jobs {
             lostData.computeIfPresent(
                     job,
                     (_, losses) -> {
-                        losses.removeIf(
+                        forget(
+                                losses,
                                 loss ->
                                         !loss.isUnreported.getAsBoolean()
-                                                || processes.sessionOf(loss.process) != job.id());
+                                                || processes.sessionOf(loss.fact.process())
+                                                        != job.id());
                         return losses.isEmpty() ? null : losses;
                     });
         }

@@ -82,6 +82,7 @@ public final class KernelNames {
     private final ToLongFunction<InodeId> coveredNs;
     private final Executor waiters;
     private final KernelCache kernel;
+    private volatile boolean isWithholding;
 
     /**
      * Creates an empty tracker.
@@ -100,7 +101,7 @@ public final class KernelNames {
      * how many nanoseconds the kernel may cache it.
      */
     public long tell(InodeId directory, Name name) {
-        long validNs = coveredNs.applyAsLong(directory);
+        long validNs = isWithholding ? 0 : coveredNs.applyAsLong(directory);
         if (validNs <= 0) {
             return 0;
         }
@@ -280,6 +281,17 @@ public final class KernelNames {
                 throw new FsException(Errno.EINTR, "interrupted while names were expired");
             }
         }
+    }
+
+    /** Sets whether the kernel must look up every name that it learns from now on. */
+    public void setWithholding(boolean withholds) {
+        isWithholding = withholds;
+    }
+
+    /** Begins to expire all cached entries, and returns whether none is left. Never waits. */
+    public boolean tryTakeBackAll() {
+        directories.keySet().forEach(this::takeBack);
+        return directories.values().stream().noneMatch(KernelNames::isExpiring);
     }
 
     /** Forgets the directories whose cached entries have timed out. Called about every second. */

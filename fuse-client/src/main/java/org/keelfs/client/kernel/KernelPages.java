@@ -119,6 +119,12 @@ public final class KernelPages {
         mapped = true;
     }
 
+    /** Takes over what the previous process of this mount knew of the pages. */
+    public void inherit(boolean wereMapped, boolean wereFilled) {
+        mapped = wereMapped;
+        fills.set(wereFilled ? 1 : 0);
+    }
+
     public boolean areMapped() {
         return mapped;
     }

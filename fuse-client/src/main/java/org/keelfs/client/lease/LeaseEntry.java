@@ -79,6 +79,9 @@ final class LeaseEntry implements AutoCloseable {
 
     private final AtomicLong gaps = new AtomicLong();
 
+    /** The value of {@link #gaps} at the latest open(2), or -1 before the first. */
+    private final AtomicLong gapsAtOpen = new AtomicLong(-1);
+
     /** Number of times that a suspension of the session has broken the lease. */
     final AtomicInteger breaks = new AtomicInteger();
 
@@ -108,6 +111,12 @@ final class LeaseEntry implements AutoCloseable {
      */
     long gaps() {
         return gaps.get();
+    }
+
+    /** Notes an open(2), and returns whether it is the first under the current lease. */
+    boolean onOpen() {
+        long now = gaps.get();
+        return gapsAtOpen.getAndSet(now) != now;
     }
 
     /**

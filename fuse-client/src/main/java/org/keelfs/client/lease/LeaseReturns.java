@@ -10,6 +10,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
@@ -35,7 +36,7 @@ import org.slf4j.event.Level;
 public final class LeaseReturns {
     private static final Logger LOG = LoggerFactory.getLogger(LeaseReturns.class);
 
-    /** Maximum number of leases that are returned concurrently at unmount. */
+    /** Maximum number of leases that are returned concurrently at an unmount or a restart. */
     private static final int LAST_RETURNS_MAX = 256;
 
     /** How long an unmount waits for an unresponsive server. */
@@ -308,40 +309,51 @@ public final class LeaseReturns {
      */
     public void giveBackAll() {
         ending = true;
+        int left = giveBackEach((_, mode) -> mode == LeaseMode.WRITE || mode == LeaseMode.DIRECT);
+        if (left > 0) {
+            LOG.warn(
+                    "The server is unreachable: {} with the session",
+                    Plural.of(left, "lease ends", "leases end"));
+        }
+    }
+
+    /**
+     * Returns the leases that match the predicate, and waits until that is done or has made no
+     * progress for {@value #LAST_ANSWER_S} s.
+     *
+     * @return the number of leases that were not dealt with
+     */
+    public int giveBackEach(BiPredicate<InodeId, LeaseMode> leaves) {
         var leaving = new ConcurrentLinkedQueue<>(entries.all().entrySet());
-        int count = leaving.size();
+        int left = leaving.size();
         var done = new Semaphore(0);
-        for (int i = 0; i < Math.min(count, LAST_RETURNS_MAX); i++) {
-            session.execute(() -> giveBackEach(leaving, done));
+        for (int i = 0; i < Math.min(left, LAST_RETURNS_MAX); i++) {
+            session.execute(() -> giveBackEach(leaving, leaves, done));
         }
         try {
-            for (int i = 0; i < count; i++) {
-                if (!done.tryAcquire(LAST_ANSWER_S, TimeUnit.SECONDS)) {
-                    LOG.warn(
-                            "The server is unreachable: {} with the session",
-                            Plural.of(count - i, "lease ends", "leases end"));
-                    leaving.clear();
-                    return;
-                }
+            while (left > 0 && done.tryAcquire(LAST_ANSWER_S, TimeUnit.SECONDS)) {
+                left--;
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
+        leaving.clear();
+        return left;
     }
 
-    private void giveBackEach(Queue<Map.Entry<InodeId, LeaseEntry>> leaving, Semaphore done) {
+    private void giveBackEach(
+            Queue<Map.Entry<InodeId, LeaseEntry>> leaving,
+            BiPredicate<InodeId, LeaseMode> leaves,
+            Semaphore done) {
         for (var next = leaving.poll(); next != null; next = leaving.poll()) {
             try {
-                giveBackWrite(next.getKey(), next.getValue());
+                LeaseMode mode = next.getValue().holder.mode();
+                if (leaves.test(next.getKey(), mode) && beginReturn(next.getValue(), mode)) {
+                    giveBack(next.getKey(), next.getValue());
+                }
             } finally {
                 done.release();
             }
-        }
-    }
-
-    private void giveBackWrite(InodeId inode, LeaseEntry entry) {
-        if (beginReturn(entry, LeaseMode.WRITE) || beginReturn(entry, LeaseMode.DIRECT)) {
-            giveBack(inode, entry);
         }
     }
 }

@@ -12,6 +12,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.LockOrder;
 import org.keelfs.base.WaitRank;
 import org.keelfs.client.meta.MetadataSession;
+import org.keelfs.lease.LeaseHolder;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
 import org.keelfs.rpc.Rpcs;
@@ -43,6 +44,7 @@ public final class Leases {
     private final LookupLayouts lookupLayouts = new LookupLayouts();
     private final MetadataSession session;
     private final Deadlines deadlines;
+    private volatile boolean hasUnknownPages;
 
     public Leases(MetadataSession session, long operationTimeoutMs) {
         this.session = session;
@@ -472,6 +474,52 @@ public final class Leases {
                 .filter(e -> e.getValue().holder.mode() != LeaseMode.NONE)
                 .map(java.util.Map.Entry::getKey)
                 .toList();
+    }
+
+    /**
+     * Describes a READ or WRITE lease for a successor, which continues the session. A lease that is
+     * being recalled is described too, because the server repeats the recall. Never waits.
+     *
+     * @return null if the mount has no such lease, or is already returning it
+     */
+    public @Nullable LeaseGrant describe(InodeId inode) {
+        if (!(entries.get(inode) instanceof LeaseEntry entry)) {
+            return null;
+        }
+        try (LeaseEntry _ = entry.lock()) {
+            LeaseHolder holder = entry.holder;
+            return holder.isClosing()
+                            || holder.isGrantPending()
+                            || !holder.mode().covers(LeaseMode.READ)
+                    ? null
+                    : LeaseGrant.newBuilder()
+                            .setInode(inode.value())
+                            .setMode(WireModes.toWire(holder.mode()))
+                            .setGeneration(holder.generation())
+                            .setContended(entry.isContended())
+                            .build();
+        }
+    }
+
+    /**
+     * Takes over a lease of the previous process, under which the kernel may have cached anything.
+     */
+    public void inherit(LeaseGrant grant) {
+        accept(grant, entry -> entry.kernelMayKeep = true);
+    }
+
+    /**
+     * Records that a previous process of this mount has crashed. The kernel may then keep pages of
+     * any file, from a lease that no process knows.
+     */
+    public void onCrashInherited() {
+        hasUnknownPages = true;
+    }
+
+    /** Notes an open(2) under a lease, and returns whether the kernel may have older pages. */
+    public boolean mayHaveOlderPages(InodeId inode) {
+        return hasUnknownPages
+                && (!(entries.get(inode) instanceof LeaseEntry entry) || entry.onOpen());
     }
 
     /** Whether a call uses the lease now. */

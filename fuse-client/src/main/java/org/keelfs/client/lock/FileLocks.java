@@ -9,6 +9,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.lock.LockedInode.Waiter;
 import org.keelfs.client.meta.MetadataSession;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.lock.LockKind;
 import org.keelfs.lock.LockOp;
 import org.keelfs.lock.LockOwner;
@@ -53,12 +54,17 @@ public final class FileLocks {
      *
      * @param blocking runs tasks that wait, each on its own thread
      * @param host number that distinguishes the process ids of this host from those of others
+     * @param record keeps the handles that have locks, for a successor
      */
     public FileLocks(
-            MetadataSession session, Executor blocking, int host, long operationTimeoutMs) {
+            MetadataSession session,
+            Executor blocking,
+            int host,
+            long operationTimeoutMs,
+            MountRecord record) {
         var barrier = new UnlockBarrier(session, blocking);
         this.calls = new LockCalls(session, barrier, blocking);
-        this.inodes = new LockedInodes(calls, barrier, blocking, host);
+        this.inodes = new LockedInodes(calls, barrier, blocking, host, record);
         this.host = host;
         this.deadlines = new Deadlines(operationTimeoutMs, session.deadlines().progress());
     }
@@ -71,7 +77,7 @@ public final class FileLocks {
      */
     public void check(long handle) {
         if (inodes.isLost(handle)) {
-            throw new FsException(Errno.EIO, "a lock was lost while this host was unreachable");
+            throw new FsException(Errno.EIO, "a lock was lost in a conflict or a crash");
         }
     }
 

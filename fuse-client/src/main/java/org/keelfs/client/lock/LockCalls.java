@@ -42,7 +42,9 @@ final class LockCalls {
     private final MetadataSession session;
     private final UnlockBarrier barrier;
     private final Executor blocking;
-    private final AtomicLong sequence = new AtomicLong();
+
+    /** The number of the latest request. */
+    final AtomicLong sequence = new AtomicLong();
 
     /** The last session that was lost. It stays the current one until there is a new one. */
     private volatile long lostSession;

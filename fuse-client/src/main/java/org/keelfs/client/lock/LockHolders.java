@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.client.api.Job;
 import org.keelfs.lock.LockOwner;
 
@@ -48,6 +49,10 @@ final class LockHolders {
             }
         }
         released.add(lock);
+    }
+
+    @Nullable Holder holder(LockOwner owner) {
+        return holders.get(owner);
     }
 
     /** Returns the present holders, and forgets them. */

@@ -2,6 +2,7 @@ package org.keelfs.client.lock;
 
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -10,14 +11,22 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.IntConsumer;
+import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.client.api.Job;
 import org.keelfs.client.lock.LockHolders.Holder;
+import org.keelfs.client.restart.Fact.HeldLock;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.lock.InodeLocks;
 import org.keelfs.lock.LockKind;
 import org.keelfs.lock.LockOp;
 import org.keelfs.lock.LockOwner;
 import org.keelfs.lock.RangeLock;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.SessionId;
+import org.keelfs.wire.LockCodec;
+import org.keelfs.wire.proto.RestartProto.LockingHandle;
+import org.keelfs.wire.proto.RestartProto.LocksOfInode;
 
 /**
  * The state of the mount's file locks on one inode: the locks held, the waiting calls, and the
@@ -102,14 +111,24 @@ final class LockedInode {
     private final Map<Long, Set<LockOwner>> byHandle = new LinkedHashMap<>();
 
     private final ConcurrentHashMap<InodeId, LockedInode> table;
+    private final MountRecord record;
+
+    /** What the {@link #record} has of this inode. */
+    private final Set<HeldLock> recorded = new HashSet<>();
 
     /**
      * Creates the state of an inode without locks.
      *
      * @param table the table in which this object is an entry
      * @param ranges receives each change in the number of locked ranges
+     * @param record keeps the handles that have locks, so that a successor can report their loss
      */
-    LockedInode(InodeId inode, ConcurrentHashMap<InodeId, LockedInode> table, IntConsumer ranges) {
+    LockedInode(
+            InodeId inode,
+            ConcurrentHashMap<InodeId, LockedInode> table,
+            IntConsumer ranges,
+            MountRecord record) {
+        this.record = record;
         this.own = new InodeLocks((_, change) -> ranges.accept(change));
         this.inode = inode;
         this.table = table;
@@ -138,9 +157,89 @@ final class LockedInode {
 
     /** Records that an application has been granted a lock. */
     void got(RequestedLock want, RangeLock lock) {
-        holders.onGranted(lock.owner(), want.job(), lock.exclusive());
         own.put(lock);
-        byHandle.computeIfAbsent(want.handle(), _ -> new LinkedHashSet<>()).add(lock.owner());
+        addHolder(want.handle(), lock, want.job());
+    }
+
+    private void addHolder(long handle, RangeLock lock, Job job) {
+        holders.onGranted(lock.owner(), job, lock.exclusive());
+        byHandle.computeIfAbsent(handle, _ -> new LinkedHashSet<>()).add(lock.owner());
+        updateRecord();
+    }
+
+    private void updateRecord() {
+        if (!record.isKept()) {
+            return;
+        }
+        Set<HeldLock> held = new HashSet<>();
+        forEachHolder((handle, _, holder) -> held.add(new HeldLock(handle, holder.job().id())));
+        for (HeldLock lock : held) {
+            if (recorded.add(lock)) {
+                record.add(lock);
+            }
+        }
+        for (var old = recorded.iterator(); old.hasNext(); ) {
+            HeldLock lock = old.next();
+            if (!held.contains(lock)) {
+                record.remove(lock);
+                old.remove();
+            }
+        }
+    }
+
+    private interface HolderVisitor {
+        void visit(long handle, LockOwner owner, Holder holder);
+    }
+
+    private void forEachHolder(HolderVisitor visitor) {
+        byHandle.forEach(
+                (handle, owners) -> {
+                    for (LockOwner owner : owners) {
+                        if (holders.holder(owner) instanceof Holder holder) {
+                            visitor.visit(handle, owner, holder);
+                        }
+                    }
+                });
+    }
+
+    /** Whether the server knows all that it needs to know, and no call is using this inode. */
+    boolean isAtRest() {
+        return waiters.isEmpty() && sent == null && pendingOps.isEmpty();
+    }
+
+    /** Describes the locks for a successor, which continues the session. */
+    LocksOfInode describe() {
+        var described =
+                LocksOfInode.newBuilder()
+                        .setInode(inode.value())
+                        .setHeld(LockCodec.set(own.held(), delegated));
+        forEachHolder(
+                (handle, owner, holder) ->
+                        described.addHandles(
+                                LockingHandle.newBuilder()
+                                        .setHandle(handle)
+                                        .setOwner(
+                                                LockCodec.encode(
+                                                        new RangeLock(
+                                                                owner,
+                                                                holder.exclusive(),
+                                                                0,
+                                                                0,
+                                                                0)))
+                                        .setJob(holder.job().id())));
+        return described.build();
+    }
+
+    /** Takes over what {@link #describe} has returned in the previous process. */
+    void inherit(LocksOfInode described, SessionId session, IntFunction<Job> jobOf) {
+        delegated = described.getHeld().getDelegated();
+        LockCodec.locks(session, described.getHeld()).forEach(own::put);
+        for (LockingHandle each : described.getHandlesList()) {
+            addHolder(
+                    each.getHandle(),
+                    LockCodec.decode(session, each.getOwner()),
+                    jobOf.apply(each.getJob()));
+        }
     }
 
     /**
@@ -162,6 +261,7 @@ final class LockedInode {
                                                 RangeLock.END_MAX,
                                                 0)));
         holders.onRelease(owner, keepsSome);
+        updateRecord();
     }
 
     /** From now on the server grants the locks, also to the calls that wait here. */
@@ -207,6 +307,7 @@ final class LockedInode {
      */
     List<LockOwner> release(long handle) {
         Set<LockOwner> owners = byHandle.remove(handle);
+        updateRecord();
         return owners == null
                 ? List.of()
                 : owners.stream()
@@ -220,6 +321,7 @@ final class LockedInode {
     void giveUp(LockOwner owner) {
         forgetOwner(owner);
         holders.onRelease(owner, false);
+        updateRecord();
         if (own.holdsAny(owner)) {
             own.remove(owner);
             if (!delegated) {
@@ -296,6 +398,7 @@ final class LockedInode {
         endDelegation();
         own.held().forEach(own::remove);
         byHandle.clear();
+        updateRecord();
         sent = null;
         pendingOps.clear();
         waiters.values().forEach(Waiter::wakeToAskAgain);

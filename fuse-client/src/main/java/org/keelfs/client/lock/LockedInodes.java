@@ -8,19 +8,27 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
+import java.util.function.IntFunction;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.client.api.Job;
 import org.keelfs.client.lock.LockHolders.Holder;
 import org.keelfs.client.lock.LockedInode.LostLock;
 import org.keelfs.client.lock.LockedInode.Waiter;
 import org.keelfs.client.meta.RestartedServer;
+import org.keelfs.client.restart.Fact;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.lock.LockOp;
 import org.keelfs.lock.LockResult;
 import org.keelfs.lock.LockResult.Status;
 import org.keelfs.lock.RangeLock;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.SessionId;
 import org.keelfs.wire.proto.MetadataProto.LockNoticeRequest;
+import org.keelfs.wire.proto.RestartProto.LocksOfInode;
+import org.keelfs.wire.proto.RestartProto.ReleasedSession;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -44,7 +52,15 @@ public final class LockedInodes {
     /** Open handles whose locks were lost. */
     private final Set<Long> lostHandles = ConcurrentHashMap.newKeySet();
 
-    LockedInodes(LockCalls calls, UnlockBarrier barrier, Executor blocking, int host) {
+    private final MountRecord record;
+
+    LockedInodes(
+            LockCalls calls,
+            UnlockBarrier barrier,
+            Executor blocking,
+            int host,
+            MountRecord record) {
+        this.record = record;
         this.calls = calls;
         this.barrier = barrier;
         this.blocking = blocking;
@@ -66,8 +82,47 @@ public final class LockedInodes {
     }
 
     void onReleased(long handle) {
-        if (!lostHandles.isEmpty()) {
-            lostHandles.remove(handle);
+        if (!lostHandles.isEmpty() && lostHandles.remove(handle)) {
+            record.remove(new Fact.LostLock(handle));
+        }
+    }
+
+    /** Makes a handle fail with EIO until it is closed, because its locks are lost. */
+    public void markLost(long handle) {
+        record.add(new Fact.LostLock(handle));
+        lostHandles.add(handle);
+    }
+
+    // ---- restarts ----
+
+    /**
+     * Describes all locks for a successor, which continues the session.
+     *
+     * @throws FsException EAGAIN while a request about a lock is in progress
+     */
+    public void describe(ReleasedSession.Builder session) {
+        for (LockedInode s : inodes.values()) {
+            synchronized (s) {
+                FsException.require(s.isAtRest(), Errno.EAGAIN, "a file lock is being changed");
+                if (s.delegated || !s.own.isIdle()) {
+                    session.addLocks(s.describe());
+                }
+            }
+        }
+        session.setLastLockSequence(calls.sequence.get()).setLastLockWaiter(lastWaiter.get());
+    }
+
+    /** Takes over the locks of the previous process, before this one continues its session. */
+    public void inherit(ReleasedSession released, IntFunction<Job> jobOf) {
+        var session = new SessionId(released.getSession().getSession());
+        calls.sequence.set(released.getLastLockSequence());
+        lastWaiter.set(released.getLastLockWaiter());
+        for (LocksOfInode described : released.getLocksList()) {
+            LockedInode s = made(new InodeId(described.getInode()));
+            synchronized (s) {
+                s.inherit(described, session, jobOf);
+            }
+            inodes.put(s.inode, s);
         }
     }
 
@@ -165,7 +220,7 @@ public final class LockedInodes {
             LOG.error("{}: file locks are lost; their handles get EIO from now on", s.inode);
         }
         for (LostLock lock : lost) {
-            lostHandles.add(lock.handle());
+            markLost(lock.handle());
             if (lock.holder() instanceof Holder holder) {
                 barrier.changes().stop(holder.job(), lock.handle());
             }
@@ -366,7 +421,7 @@ public final class LockedInodes {
     }
 
     private LockedInode made(InodeId id) {
-        return new LockedInode(id, inodes, ranges::add);
+        return new LockedInode(id, inodes, ranges::add, record);
     }
 
     /** Releases an inode that {@link #locked} returned. */

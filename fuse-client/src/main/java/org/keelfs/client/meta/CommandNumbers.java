@@ -28,6 +28,16 @@ public final class CommandNumbers {
         unanswered.remove(first);
     }
 
+    /** Returns the number of the next command, or 0 while a batch is awaiting its reply. */
+    synchronized long nextIfIdle() {
+        return unanswered.isEmpty() ? next : 0;
+    }
+
+    /** Continues the numbering of the previous process of this session. */
+    synchronized void continueAt(long number) {
+        next = number;
+    }
+
     /** The highest number up to which no command will be sent again. */
     synchronized long acknowledged() {
         return (unanswered.isEmpty() ? next : unanswered.first()) - 1;

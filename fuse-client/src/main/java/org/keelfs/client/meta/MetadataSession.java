@@ -2,6 +2,7 @@ package org.keelfs.client.meta;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.Message;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -13,6 +14,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Deadlines;
@@ -35,6 +37,7 @@ import org.keelfs.wire.proto.MetadataProto.RenewReply;
 import org.keelfs.wire.proto.MetadataProto.RenewRequest;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
+import org.keelfs.wire.proto.RestartProto.ReleasedSession;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -59,7 +62,7 @@ public final class MetadataSession implements AutoCloseable {
 
     private final SessionConfig config;
     private final SessionListener listener;
-    private final RpcCaller rpc;
+    private final FreezableCaller rpc;
     private final Clock clock;
     private final Deadlines deadlines;
     private final LeaseTerm term;
@@ -76,6 +79,9 @@ public final class MetadataSession implements AutoCloseable {
     private volatile @Nullable OpenSession session;
 
     private volatile long serverAheadMs;
+
+    /** Whether the server should suspend the session instead of evicting it. */
+    private volatile boolean resumable;
 
     private volatile boolean closed;
     private @Nullable ScheduledFuture<?> renewal;
@@ -106,7 +112,11 @@ public final class MetadataSession implements AutoCloseable {
         this.sideRenewal = new SideRenewal(side, term, clock, listener, blocking);
         this.timer = timer;
         this.blocking = blocking;
-        this.rpc = connect.apply(new ServerRequests(listener, news, this::isCurrent, blocking));
+        this.resumable = config.resumable();
+        this.rpc =
+                new FreezableCaller(
+                        connect.apply(
+                                new ServerRequests(listener, news, this::isCurrent, blocking)));
         this.opener = new SessionOpener(config, deadlines, listener, rpc, pauses::pauseLongest);
     }
 
@@ -215,7 +225,7 @@ public final class MetadataSession implements AutoCloseable {
                     Math.clamp(
                             deadlines.leftNs(deadlineNs) / 1_000_000, 1, Deadlines.ATTEMPT_MAX_MS);
             // A grant that was delayed by a pause may have been broken by now.
-            boolean checked = config.resumable() && term.leftNs() > 0;
+            boolean checked = resumable && term.leftNs() > 0;
             try {
                 return new Arrival<>(
                                 in, false, () -> !checked || term.leftNs() > 0, method, onArrival)
@@ -444,18 +454,116 @@ public final class MetadataSession implements AutoCloseable {
         try {
             long askedNs = clock.sinceBootNs();
             OpenSessionReply reply = opener.open();
-            session = new OpenSession(reply);
-            admission.onAdmitted();
+            use(new OpenSession(reply));
             news.learn(reply.getDiskFull(), reply.getHasQuotas());
             noteServerTime(reply.getServerTimeMs());
-            term.end();
             term.extend(askedNs, reply.getLeaseTermMs());
-            if (config.resumable()) {
+            if (resumable) {
                 onServerChanged(); // Only a renewal tells the server that the session can resume.
             }
         } finally {
             opening.unlock();
         }
+    }
+
+    /** Makes a session the current one. No renewal of the previous session extends its term. */
+    private void use(OpenSession next) {
+        synchronized (term) {
+            term.end();
+            session = next;
+        }
+        admission.onAdmitted();
+    }
+
+    private void extendTerm(OpenSession s, long askedNs) {
+        synchronized (term) {
+            if (isCurrent(s.id)) {
+                term.extend(askedNs, s.leaseTermMs);
+            }
+        }
+    }
+
+    // ---- restarts ----
+
+    /**
+     * Stops all calls to the server, and describes the session for a successor. The caller must
+     * either end this process or call {@link #thaw}, even after a failure. Never waits.
+     *
+     * @param unused gives the inode numbers that no command has used
+     * @throws FsException EAGAIN while a call is in flight or the session is being recovered
+     */
+    public ReleasedSession.Builder freeze(Supplier<InodePool> unused) {
+        FsException.require(
+                rpc.tryFreeze(), Errno.EAGAIN, "a call to the metadata server has no reply");
+        OpenSession s = current();
+        long nextCommand = s.commands.nextIfIdle();
+        FsException.require(
+                nextCommand != 0
+                        && leasesLeftNs() > 0
+                        && !s.isBehind()
+                        && !s.recovering.get()
+                        && !opening.isLocked(),
+                Errno.EAGAIN,
+                "the metadata server has not confirmed the session");
+        return ReleasedSession.newBuilder()
+                .setSession(s.describe(unused.get()))
+                .setNextCommand(nextCommand);
+    }
+
+    /** Allows calls to the server again, after {@link #freeze}. */
+    public void thaw() {
+        if (rpc.thaw()) {
+            pauses.wakeAll();
+        }
+    }
+
+    /**
+     * Continues the session that the previous process of this mount has released, in place of the
+     * current one. Waits for one attempt to renew it.
+     *
+     * @param mountId the identity of the mount, for later sessions
+     * @param inherit takes over the leases and locks, at a time when no event can concern them
+     */
+    public void continueSession(ReleasedSession released, byte[] mountId, Runnable inherit) {
+        var next = new OpenSession(released.getSession());
+        next.commands.continueAt(released.getNextCommand());
+        opening.lock();
+        try {
+            rpc.freeze();
+            inherit.run();
+            opener.useIdentity(mountId);
+            resumable = true;
+            use(next);
+        } finally {
+            thaw();
+            opening.unlock();
+        }
+        renew(next);
+    }
+
+    /**
+     * Opens a session under the identity of a mount whose process has crashed, in place of the
+     * current one. The server then evicts the session of that process. Waits for the server.
+     */
+    public void replaceSession(byte[] mountId) {
+        opening.lock();
+        try {
+            opener.useIdentity(mountId);
+            resumable = true;
+            openNew();
+        } finally {
+            opening.unlock();
+        }
+    }
+
+    /** Closes a session that this process has used before the current one. Waits for the server. */
+    public void closeFormer(long sessionId) {
+        close(CloseSessionRequest.newBuilder().setSession(sessionId).build());
+    }
+
+    /** For how long after its last renewal a process may let the kernel cache anything. */
+    public Duration kernelTerm() {
+        return Duration.ofMillis(current().leaseTermMs - config.leaseMarginMs());
     }
 
     private void noteServerTime(long serverTimeMs) {
@@ -535,7 +643,7 @@ public final class MetadataSession implements AutoCloseable {
             long askedNs = clock.sinceBootNs();
             RenewRequest request =
                     s.renewal(listener.writeBackProgress())
-                            .setResumable(config.resumable())
+                            .setResumable(resumable)
                             .setProvisionalPins(true)
                             .setReport(listener.report())
                             .build();
@@ -547,7 +655,7 @@ public final class MetadataSession implements AutoCloseable {
             listener.onKeys(reply.getKeys());
             listener.onRevoked(reply.getRevokedNodesList());
             if (s.isExtendedBy(request, reply)) {
-                term.extend(askedNs, s.leaseTermMs);
+                extendTerm(s, askedNs);
             }
             noteServerTime(reply.getServerTimeMs());
             listener.onReported(request.getReport());
@@ -605,13 +713,18 @@ public final class MetadataSession implements AutoCloseable {
         if (renewal != null) {
             renewal.cancel(false);
         }
-        if (s == null) {
-            return;
+        if (s != null) {
+            close(
+                    CloseSessionRequest.newBuilder()
+                            .setSession(s.id)
+                            .setReport(listener.report())
+                            .build());
         }
+    }
+
+    private void close(CloseSessionRequest request) {
         try {
-            var request =
-                    CloseSessionRequest.newBuilder().setSession(s.id).setReport(listener.report());
-            var call = rpc.call(Rpcs.CLOSE_SESSION, request.build(), RENEW_ATTEMPT_MS);
+            var call = rpc.call(Rpcs.CLOSE_SESSION, request, RENEW_ATTEMPT_MS);
             var _ = ServerReplies.await(call, "CLOSE_SESSION");
         } catch (RuntimeException e) {
             LOG.warn(

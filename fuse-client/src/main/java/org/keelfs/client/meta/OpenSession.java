@@ -60,6 +60,24 @@ public final class OpenSession {
         pool = decode(reply.getInodePool());
     }
 
+    /** Describes the session for a successor, as if the server had just opened it. */
+    OpenSessionReply describe(InodePool unused) {
+        return OpenSessionReply.newBuilder()
+                .setSession(id)
+                .setVolume(volume)
+                .setRights(PrivilegesCodec.encode(privileges))
+                .setLeaseTermMs((int) leaseTermMs)
+                .setRenewMs((int) renewMs)
+                .setServerIncarnation(incarnation)
+                .setInodePool(
+                        InodePoolValue.newBuilder()
+                                .setNext(unused.next())
+                                .setEnd(unused.end())
+                                .setSpare(unused.spare())
+                                .setSpareEnd(unused.spareEnd()))
+                .build();
+    }
+
     /**
      * Returns whether a restarted server is still waiting for this session to reclaim its leases
      * and locks.

@@ -19,7 +19,7 @@ import org.keelfs.wire.proto.MetadataProto.SubmitReply;
  * Helpers for awaiting and checking replies of the metadata server on a virtual thread. Every wait
  * has a deadline and can be interrupted.
  */
-final class ServerReplies {
+public final class ServerReplies {
     /**
      * How much longer an interrupted caller keeps waiting. Many signals do not mean that the
      * application is giving up (preemption in a language runtime, the exit of a child), and most
@@ -106,5 +106,10 @@ final class ServerReplies {
             case UNREACHABLE, BUSY, DEADLINE, CANCELLED, NOT_LEADER -> true;
             case OK, REFUSED, SESSION_GONE, CAPABILITY_EXPIRED, FAILED -> false;
         };
+    }
+
+    /** Whether a call has failed only because no metadata server could answer it. */
+    public static boolean isOutage(FsException failure) {
+        return failure.getCause() instanceof RpcException cause && isRetryable(cause.status());
     }
 }

@@ -70,6 +70,11 @@ final class SessionOpener {
         return reply;
     }
 
+    /** Opens all further sessions under this identity. */
+    void useIdentity(byte[] id) {
+        mountId = id;
+    }
+
     private OpenSessionReply ask() {
         OpenSessionRequest request =
                 OpenSessionRequest.newBuilder()

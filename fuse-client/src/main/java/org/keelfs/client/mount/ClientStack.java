@@ -27,12 +27,12 @@ import org.keelfs.client.activity.MountInspector;
 import org.keelfs.client.activity.WaitReasons;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileSystem;
+import org.keelfs.client.api.RequestGate;
 import org.keelfs.client.block.BlockDevices;
 import org.keelfs.client.block.BlockParts;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.data.BufferedFileData;
 import org.keelfs.client.job.Jobs;
-import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.lock.FileLocks;
 import org.keelfs.client.meta.MetadataSession;
@@ -48,6 +48,7 @@ import org.keelfs.client.permissions.ReadOnlySnapshots;
 import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.client.quorum.NodeConnections;
 import org.keelfs.client.quorum.QuorumConfig;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.client.vfs.Vfs;
 import org.keelfs.client.vfs.VfsOptions;
 import org.keelfs.config.TlsFiles;
@@ -137,6 +138,11 @@ public final class ClientStack implements AutoCloseable {
     private final MountInspector inspector;
     private final Meters meters;
     private final MountConfig config;
+    private final SessionParts sessionParts;
+    private final SessionTakeover takeover;
+
+    /** Whether this is a successor that has yet to take over its mount. */
+    private volatile boolean isOnTrial;
 
     /**
      * Whether the constructor has finished. The session delivers events before that, but has no
@@ -153,19 +159,20 @@ public final class ClientStack implements AutoCloseable {
             MountConfig config,
             ClientKind kind,
             String directory,
-            Activity activity,
-            KernelCache kernel,
-            Jobs jobs,
+            AdapterParts adapter,
             Deque<Runnable> closers)
             throws IOException {
         this.config = config;
         this.closers = closers;
         byte[] password = KeyKeeper.readPassword(config);
-        this.identity = MountIdentity.take(config.stateDir());
+        this.isOnTrial = adapter.isSuccessor();
+        this.identity =
+                isOnTrial
+                        ? MountIdentity.forTrial(config.stateDir())
+                        : MountIdentity.take(config.stateDir());
         closers.push(identity::close);
         closers.push(blocking::shutdownNow);
-        ExecutorService notifier = Executors.newSingleThreadExecutor(daemon("keelfs-invalidate"));
-        closers.push(notifier::shutdownNow);
+
         this.transport = ClientNetwork.transport(tls(), config);
         closers.push(transport::close);
         closers.push(timer::shutdownNow);
@@ -179,7 +186,7 @@ public final class ClientStack implements AutoCloseable {
         closers.push(session::close);
         long timeoutMs = config.timeoutMs(kind);
         this.leases = new Leases(session, timeoutMs);
-        this.locks = new FileLocks(session, blocking, Host.number(), timeoutMs);
+        this.locks = new FileLocks(session, blocking, Host.number(), timeoutMs, adapter.record());
         session.open();
         keepCertificate();
 
@@ -187,9 +194,7 @@ public final class ClientStack implements AutoCloseable {
         VolumeKeys keys = keeper.keys();
         this.cache = new MetadataCache(config.inodesMax(), DIRECTORIES_MAX);
         this.plainNames = new PlainNames(keys, cache);
-        var names =
-                new NamespaceWriter(
-                        session, leases, cache, Clock.SYSTEM, !config.syncNamespace(), timeoutMs);
+        NamespaceWriter names = newWriter(timeoutMs, adapter.record());
         var quorum = QuorumConfig.of(session.volume().getChunkBytes(), timeoutMs);
         this.nodes = ClientNetwork.nodes(transport, quorum, config);
         closers.push(nodes.missed()::awaitSettled);
@@ -200,26 +205,51 @@ public final class ClientStack implements AutoCloseable {
         this.data = newData(io, names, timeoutMs);
         closers.push(data::close);
         this.resumeGate = new ResumeGate(nodes, data);
+        Activity activity = adapter.activity();
         this.inspector = newInspector(directory, activity, io);
         this.meters =
                 MountMetrics.of(
                         transport.statistics(), data.statistics(), io.rounds(), nodes, activity);
-        serveMetrics();
-        this.vfs =
-                new Vfs(
-                        session,
-                        leases,
-                        locks,
-                        names,
-                        cache,
-                        data,
-                        Clock.SYSTEM,
-                        new VfsOptions(config.atimePolicy(), config.syncClose(), jobs),
-                        notifier,
-                        kernel);
+        this.vfs = newVfs(names, adapter);
         this.checked = new CheckedFileSystem(vfs, session);
         this.blockParts = newBlockParts(io);
+        this.sessionParts =
+                new SessionParts(
+                        session,
+                        identity,
+                        names,
+                        locks,
+                        io,
+                        nodes,
+                        vfs,
+                        activity,
+                        adapter.record());
+        this.takeover = new SessionTakeover(sessionParts);
         serving = true;
+    }
+
+    private NamespaceWriter newWriter(long timeoutMs, MountRecord record) {
+        return new NamespaceWriter(
+                session, leases, cache, Clock.SYSTEM, !config.syncNamespace(), timeoutMs, record);
+    }
+
+    private Vfs newVfs(NamespaceWriter names, AdapterParts adapter) {
+        ExecutorService notifier = Executors.newSingleThreadExecutor(daemon("keelfs-invalidate"));
+        closers.addLast(notifier::shutdownNow);
+        var options =
+                new VfsOptions(
+                        config.atimePolicy(), config.syncClose(), adapter.jobs(), adapter.record());
+        return new Vfs(
+                session,
+                leases,
+                locks,
+                names,
+                cache,
+                data,
+                Clock.SYSTEM,
+                options,
+                notifier,
+                adapter.kernel());
     }
 
     private static ThreadFactory daemon(String name) {
@@ -251,7 +281,7 @@ public final class ClientStack implements AutoCloseable {
                         identity.id(),
                         config.timeoutMs(kind),
                         config.leaseMarginMs(),
-                        kind == ClientKind.DAEMON);
+                        kind == ClientKind.DAEMON && !isOnTrial);
         return new MetadataSession(
                 sessionConfig,
                 new Events(),
@@ -267,8 +297,8 @@ public final class ClientStack implements AutoCloseable {
     }
 
     /**
-     * Opens a client for a command, as {@link #open(MountConfig, ClientKind, String, Activity,
-     * KernelCache, Jobs)} does.
+     * Opens a client for a command, as {@link #open(MountConfig, ClientKind, String, AdapterParts)}
+     * does.
      *
      * @param purpose shown in place of the mounted directory in {@code keelfs status}
      */
@@ -278,7 +308,7 @@ public final class ClientStack implements AutoCloseable {
 
     /** Opens a client of the given kind without a kernel adapter. */
     public static ClientStack open(MountConfig config, ClientKind kind, String purpose) {
-        return open(config, kind, purpose, new Activity(List::of), KernelCache.NONE, Jobs.none());
+        return open(config, kind, purpose, AdapterParts.none());
     }
 
     /**
@@ -286,22 +316,14 @@ public final class ClientStack implements AutoCloseable {
      * FsException with a one-line message.
      *
      * @param directory where the volume is mounted, for display to users
-     * @param activity the adapter's activity
-     * @param kernel the adapter's view of the kernel's caches
-     * @param jobs the jobs of the processes that use the adapter
      */
     public static ClientStack open(
-            MountConfig config,
-            ClientKind kind,
-            String directory,
-            Activity activity,
-            KernelCache kernel,
-            Jobs jobs) {
+            MountConfig config, ClientKind kind, String directory, AdapterParts adapter) {
         var closers = new ArrayDeque<Runnable>();
         ClientStack stack = null;
         try {
-            stack = new ClientStack(config, kind, directory, activity, kernel, jobs, closers);
-            stack.startTasks(jobs);
+            stack = new ClientStack(config, kind, directory, adapter, closers);
+            stack.startTasks(adapter.jobs());
             return stack;
         } catch (IOException e) {
             throw new FsException(Errno.EACCES, "certificates cannot be used: " + e.getMessage());
@@ -353,6 +375,9 @@ public final class ClientStack implements AutoCloseable {
     }
 
     private void startTasks(Jobs jobs) {
+        if (!isOnTrial) {
+            serveMetrics();
+        }
         // Each fsync(2) wakes this thread. A virtual one would wake two more threads of the JDK.
         daemon("keelfs-sender").newThread(vfs.sender()).start();
         var _ = timer.scheduleWithFixedDelay(nodes::probe, PROBE_S, PROBE_S, TimeUnit.SECONDS);
@@ -394,6 +419,37 @@ public final class ClientStack implements AutoCloseable {
     /** Returns the result of {@link RpcTransport#quicFailure}. */
     public @Nullable String quicFailure() {
         return transport.quicFailure();
+    }
+
+    /** Returns the steps with which this process passes its session to a successor. */
+    public SessionRelease release(RequestGate gate) {
+        return new SessionRelease(sessionParts, gate);
+    }
+
+    /** Returns the steps with which this process becomes the one that serves its mount. */
+    public SessionTakeover takeover() {
+        return takeover;
+    }
+
+    /** Takes what the previous process has held until its end: the state directory and a port. */
+    public void onTakenOver() {
+        isOnTrial = false;
+        serveMetrics();
+        blocking.execute(
+                () -> {
+                    try {
+                        while (!blocking.isShutdown() && !identity.tryLockInherited()) {
+                            LockSupport.parkNanos(INSPECTION_NS);
+                        }
+                    } catch (IOException e) {
+                        LOG.warn("Cannot lock {}: {}", config.stateDir(), e.toString());
+                    }
+                });
+    }
+
+    /** The number by which the metadata server identifies the volume. */
+    int volumeId() {
+        return session.volume().getId();
     }
 
     /** Returns the inspector that reports this mount's activity. */
@@ -487,6 +543,7 @@ public final class ClientStack implements AutoCloseable {
                                                     ? InodeId::toString
                                                     : plainNames::path))
                     .setNetwork(ClientNetwork.report(config, nodes))
+                    .setRestarts(takeover.report())
                     .build();
         }
 
@@ -625,6 +682,11 @@ public final class ClientStack implements AutoCloseable {
     /** The files with changes that the servers lack. Never waits. */
     List<String> unsaved() {
         return vfs.finalFlush().unsaved().stream().map(plainNames::describe).toList();
+    }
+
+    /** The files with lost changes that neither fsync(2) nor {@code keelfs sync} has reported. */
+    List<String> takeUnreportedLosses() {
+        return vfs.finalFlush().takeUnreported(true).stream().map(plainNames::describe).toList();
     }
 
     private static boolean endsWithinASecond(java.util.concurrent.Future<?> done) {

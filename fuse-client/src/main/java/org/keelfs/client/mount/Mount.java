@@ -5,9 +5,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.activity.Inspector;
@@ -22,12 +25,14 @@ import org.keelfs.client.permissions.IdMappedFileSystem;
 import org.keelfs.client.permissions.NfsExportedFileSystem;
 import org.keelfs.client.permissions.NoSetuidInSnapshots;
 import org.keelfs.client.permissions.SambaSharedFileSystem;
-import org.keelfs.client.vfs.Vfs;
+import org.keelfs.client.restart.Fact;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.fuse.FuseMount;
 import org.keelfs.fuse.jnr.JnrMount;
+import org.keelfs.fuse.kernel.KernelConnection;
 import org.keelfs.fuse.kernel.KernelMount;
 import org.keelfs.fuse.kernel.MountException;
-import org.keelfs.fuse.kernel.MountOptions;
+import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.process.DaemonProcess;
 import org.keelfs.process.OldGeneration;
@@ -36,13 +41,16 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Composition root of a mount: runs a {@link ClientStack} behind a kernel adapter until the file
- * system is unmounted. On SIGTERM or SIGINT it unmounts, writes everything back, and exits.
+ * system is unmounted. On SIGTERM or SIGINT it unmounts, writes everything back, and exits. {@link
+ * #run} starts the first process of a mount, and {@link Successor} starts the later ones.
  */
 public final class Mount {
     private static final Logger LOG = LoggerFactory.getLogger(Mount.class);
 
     /** Exit code: everything is written. */
     public static final int CLEAN = 0;
+
+    private static final int FAILED = 1;
 
     /** Exit code: some bytes could not be written. The log names the files. */
     public static final int UNSAVED = 3;
@@ -64,78 +72,190 @@ public final class Mount {
 
     private static final Duration POLL = Duration.ofSeconds(1);
 
+    private static final Duration REPORT_MAX = Duration.ofSeconds(2);
+
     private static final Duration UNMOUNT_MAX = Duration.ofSeconds(9);
 
-    private Mount() {}
+    private final MountConfig config;
+    private final Path dir;
+    private final FuseMount adapter;
+    private final @Nullable Supervisor supervisor;
+    private final MountRecord record;
+    private final Subtree subtree;
+    private final Jobs jobs;
+    private final ClientStack stack;
+    private final LostAndFound lostAndFound;
+    private final Restarts restarts;
+    private final CountDownLatch ended = new CountDownLatch(1);
+    private final Executor reports =
+            Executors.newSingleThreadExecutor(Thread.ofVirtual().factory());
+    private volatile int exitCode = CLEAN;
+
+    /** Opens the volume. */
+    Mount(
+            MountConfig config,
+            Path dir,
+            FuseMount adapter,
+            @Nullable Supervisor supervisor,
+            MountRecord record,
+            boolean isSuccessor) {
+        this.config = config;
+        this.dir = dir;
+        this.adapter = adapter;
+        this.supervisor = supervisor;
+        this.record = record;
+        this.subtree = new Subtree(config.path());
+        KernelCache kernel = new RootedKernelCache(adapter.cache(), subtree::nodeid);
+        this.jobs = new Jobs(new LinuxProcessTable(), dir.toString(), record);
+        var parts = new AdapterParts(adapter.activity(), kernel, jobs, record, isSuccessor);
+        this.stack = ClientStack.open(config, ClientKind.DAEMON, dir.toString(), parts);
+        this.lostAndFound = new LostAndFound(stack, kernel);
+        this.restarts = new Restarts(stack, adapter, supervisor);
+    }
 
     /**
      * Mounts and serves until the file system is unmounted or a signal arrives. Returns the exit
      * code.
      *
+     * @param supervisor the parent of this process, or null if the mount has none
      * @param onReady runs when the mount can be used
      * @throws MountException when the mount point cannot be used
      * @throws org.keelfs.base.FsException when the volume cannot be opened
      */
-    public static int run(MountConfig config, Path dir, Runnable onReady) {
+    public static int run(
+            MountConfig config, Path dir, @Nullable Supervisor supervisor, Runnable onReady)
+            throws IOException {
+        startDaemon(config);
+        List<Integer> devices = supervisor == null ? List.of() : supervisor.devices();
+        boolean isJnr = config.adapter().equals("jnr");
+        if (isJnr) {
+            devices.forEach(DaemonProcess::closeDescriptor);
+        }
+        FuseMount adapter =
+                isJnr
+                        ? JnrMount.prepare(dir, config.mountOptions())
+                        : KernelMount.prepare(dir, config.mountOptions(), devices);
+        MountRecord record =
+                supervisor != null && config.restart() && !isJnr
+                        ? supervisor.record()
+                        : MountRecord.NONE;
+        var mount = new Mount(config, dir, adapter, supervisor, record, false);
+        try {
+            mount.startFirst();
+            onReady.run();
+        } catch (IOException | RuntimeException e) {
+            adapter.close();
+            mount.stack.close();
+            mount.ended.countDown();
+            throw e;
+        }
+        return mount.serve();
+    }
+
+    static void startDaemon(MountConfig config) {
         DaemonProcess.start(config.stateDir());
         Thread.ofPlatform().daemon().name("keelfs-heap").start(() -> OldGeneration.watch(32, 25));
-        var options =
-                new MountOptions(
-                        config.source(),
-                        config.allowOther(),
-                        config.flags(),
-                        config.acl(),
-                        MountOptions.READERS_BY_CPU,
-                        MountOptions.MOVED_BYTES_MAX,
-                        config.readAheadKb(),
-                        config.locks(),
-                        List.of(config.stateDir().toAbsolutePath()),
-                        true,
-                        config.syncfs());
-        FuseMount mount =
-                config.adapter().equals("jnr")
-                        ? JnrMount.prepare(dir, options)
-                        : KernelMount.prepare(dir, options);
-        var subtree = new Subtree(config.path());
-        KernelCache kernel = new RootedKernelCache(mount.cache(), subtree::nodeid);
-        var jobs = new Jobs(new LinuxProcessTable(), dir.toString());
-        ClientStack stack =
-                ClientStack.open(
-                        config, ClientKind.DAEMON, dir.toString(), mount.activity(), kernel, jobs);
-        var lostAndFound = new LostAndFound(stack, kernel);
-        var ended = new CountDownLatch(1);
-        var stopping = new AtomicBoolean();
-        int[] code = {CLEAN};
-        Thread hook =
-                new Thread(
-                        () -> stop(mount, stack, config.stateDir(), ended, stopping, code),
-                        "keelfs-stop");
+    }
+
+    ClientStack stack() {
+        return stack;
+    }
+
+    private void startFirst() throws IOException {
+        boolean _ = config.stateDir().resolve(UNSAVED_FILE).toFile().delete();
+        stack.takeover().asFirst(ProcessHandle.current().pid());
+        start(subtree.open(stack.fileSystem()), false);
+        Runtime.getRuntime().addShutdownHook(new Thread(this::stop, "keelfs-stop"));
+        KernelConnection connection =
+                adapter instanceof KernelMount kernel ? kernel.connection() : null;
+        String obstacle = obstacleToRestart(connection);
+        if (supervisor != null && connection != null) {
+            supervisor.addToHead(
+                    MountHeads.of(
+                            config,
+                            dir,
+                            stack.volumeId(),
+                            subtree.inode(InodeId.ROOT),
+                            connection));
+            supervisor.onMounted(dir, connection.abortFile(), obstacle.isEmpty());
+        }
+        if (obstacle.isEmpty()) {
+            restarts.allow();
+        } else {
+            restarts.forbid(obstacle);
+            LOG.info("This mount will not outlive its process, because {}", obstacle);
+        }
+    }
+
+    /** Returns an empty string if another process can take this mount over. */
+    private String obstacleToRestart(@Nullable KernelConnection connection) {
+        if (!config.restart()) {
+            return "it was mounted with the setting restart=false";
+        }
+        if (!(adapter instanceof KernelMount)) {
+            return "it uses the adapter jnr";
+        }
+        if (supervisor == null || connection == null) {
+            return "it has no supervisor, which needs the launcher `keelfs`, /proc and a writable /dev/shm or /tmp";
+        }
+        return connection.canResend() ? "" : "the kernel is older than Linux 6.9";
+    }
+
+    /**
+     * Starts to serve a mount that this process has taken over.
+     *
+     * @param top the directory that the mount shows, wherever it is now
+     * @param isExported whether an NFS server uses the mount
+     * @param pausedNs the {@link System#nanoTime} since which applications are waiting
+     * @return how long they have waited
+     */
+    Duration startAgain(InodeId top, boolean isExported, long pausedNs) {
+        FileSystem files = subtree.openAt(stack.fileSystem(), top);
+        Duration paused = restarts.allowAfter(() -> start(files, isExported), pausedNs);
+        stack.onTakenOver();
+        return paused;
+    }
+
+    private void start(FileSystem files, boolean isExported) {
+        lostAndFound.start();
+        adapter.start(forKernel(files, isExported), new Questions());
+    }
+
+    /** Waits until the file system is unmounted, saves everything, and returns the exit code. */
+    int serve() {
         try {
-            boolean _ = config.stateDir().resolve(UNSAVED_FILE).toFile().delete();
-            lostAndFound.start();
-            mount.start(
-                    forKernel(subtree.open(stack.fileSystem()), mount, stack.vfs()),
-                    inspector(stack, subtree, jobs));
-            Runtime.getRuntime().addShutdownHook(hook);
             // SIGHUP only opens the log again. CertificateRenewer renews the certificate.
             DaemonProcess.onHangUp(() -> {});
-            onReady.run();
-            while (!mount.awaitEnd(POLL)) {
+            while (!adapter.awaitEnd(POLL)) {
                 // The mount's own threads serve the requests.
             }
+            onEnding();
             LOG.info("Unmounted {}", dir);
             lostAndFound.stop();
-            code[0] = finish(stack, config.stateDir());
+            CompletableFuture.runAsync(() -> {}, reports)
+                    .completeOnTimeout(null, REPORT_MAX.toMillis(), TimeUnit.MILLISECONDS)
+                    .join();
+            exitCode = finish();
+            return exitCode;
         } catch (RuntimeException e) {
+            exitCode = FAILED;
             stack.close();
             throw e;
         } finally {
             ended.countDown();
-            if (!stopping.get()) {
-                boolean _ = removed(hook);
-            }
         }
-        return code[0];
+    }
+
+    /** Runs a report on a thread of its own. The mount gives it some time before it ends. */
+    void reportInBackground(CrashReport report) {
+        reports.execute(report);
+    }
+
+    private void onEnding() {
+        restarts.forbid("it is being unmounted");
+        if (supervisor != null) {
+            supervisor.onEnding();
+        }
     }
 
     /**
@@ -146,75 +266,93 @@ public final class Mount {
         MountIdentity.disown(stateDir);
     }
 
-    private static FileSystem forKernel(FileSystem subtree, FuseMount mount, Vfs vfs) {
-        FileSystem files = new NoSetuidInSnapshots(subtree);
+    private FileSystem forKernel(FileSystem shown, boolean isExported) {
+        FileSystem files = new NoSetuidInSnapshots(shown);
         if (files.privileges().isLoggedInUser()) {
             return new IdMappedFileSystem(
-                    files, Host.ownId("unix:uid"), Host.ownId("unix:gid"), mount.cache());
+                    files, Host.ownId("unix:uid"), Host.ownId("unix:gid"), adapter.cache());
         }
         // libfuse answers stat(2) from a lookup, so the jnr adapter cannot be exported.
-        if (!(mount instanceof KernelMount)) {
+        if (!(adapter instanceof KernelMount)) {
             return files;
         }
-        return new NfsExportedFileSystem(
-                new SambaSharedFileSystem(
-                        files, thread -> Processes.mayBeOf(FileServer.SAMBA, thread)),
-                mount.cache(),
-                thread -> Processes.mayBeOf(FileServer.NFS_GANESHA, thread),
-                vfs::invalidateAllAttributes);
+        var exported =
+                new NfsExportedFileSystem(
+                        new SambaSharedFileSystem(
+                                files, thread -> Processes.mayBeOf(FileServer.SAMBA, thread)),
+                        adapter.cache(),
+                        thread -> Processes.mayBeOf(FileServer.NFS_GANESHA, thread),
+                        () -> {
+                            record.add(new Fact.Exported());
+                            stack.vfs().invalidateAllAttributes();
+                        });
+        if (isExported) {
+            exported.markExported();
+        }
+        return exported;
     }
 
-    private static Inspector inspector(ClientStack stack, Subtree subtree, Jobs jobs) {
-        return new Inspector() {
-            @Override
-            public byte[] answer(Name question, int uid, int thread) {
-                boolean isOwner = uid == 0 || uid == Host.ownId("unix:uid");
+    /** Answers the queries that commands make through extended attributes of the mount. */
+    private final class Questions implements Inspector {
+        @Override
+        public byte[] answer(Name question, int uid, int thread) {
+            String text = question.toString();
+            boolean isOwner = uid == 0 || uid == Host.ownId("unix:uid");
+            FsException.require(
+                    isOwner
+                            || !(text.startsWith(MountInspector.TRACE)
+                                    || text.startsWith(MountInspector.RESTART)),
+                    Errno.EACCES,
+                    "not the owner of the mount");
+            if (text.equals(MountInspector.RESTART)) {
                 FsException.require(
-                        isOwner || !question.toString().startsWith(MountInspector.TRACE),
+                        Processes.sharesPidNamespace(thread),
                         Errno.EACCES,
-                        "not the owner of the mount");
-                if (question.toString().equals(MountInspector.CLUSTER)) {
-                    // The requesting command is about to use the path in /proc/mounts.
-                    subtree.requireUnmoved(stack.fileSystem());
-                }
-                if (question.toString().startsWith(MountInspector.JOBS)) {
-                    return stack.inspector().answerAbout(jobs, question, uid, thread);
-                }
-                if (!question.toString().equals(MountInspector.SYNC)) {
-                    return stack.inspector().answer(question, uid, thread);
-                }
-                stack.vfs().finalFlush().flushMappedPages();
-                stack.vfs().finalFlush().syncAndReport(isOwner);
-                return new byte[0];
+                        "a container may not restart the mount");
+                return stack.inspector().toJson(restarts.request());
             }
-
-            @Override
-            public void syncFileSystem() {
-                stack.vfs().finalFlush().syncAndReport(false);
+            if (text.equals(MountInspector.RESTART_STATE)) {
+                return stack.inspector().toJson(restarts.state());
             }
-        };
-    }
+            if (text.equals(MountInspector.CLUSTER)) {
+                // The requesting command is about to use the path in /proc/mounts.
+                subtree.requireUnmoved(stack.fileSystem());
+            }
+            if (text.startsWith(MountInspector.JOBS)) {
+                return stack.inspector().answerAbout(jobs, question, uid, thread);
+            }
+            if (!text.equals(MountInspector.SYNC)) {
+                return stack.inspector().answer(question, uid, thread);
+            }
+            stack.vfs().finalFlush().flushMappedPages();
+            stack.vfs().finalFlush().syncAndReport(isOwner);
+            return new byte[0];
+        }
 
-    private static boolean removed(Thread hook) {
-        try {
-            return Runtime.getRuntime().removeShutdownHook(hook);
-        } catch (IllegalStateException e) {
-            return false;
+        @Override
+        public void syncFileSystem() {
+            stack.vfs().finalFlush().syncAndReport(false);
         }
     }
 
-    private static int finish(ClientStack stack, Path stateDir) {
+    private int finish() {
         List<String> unsaved = stack.flush();
         if (unsaved.isEmpty()) {
+            // This is the last chance to report what a crash has lost.
+            List<String> lost =
+                    stack.takeover().self().crashes() == 0
+                            ? List.of()
+                            : stack.takeUnreportedLosses();
             stack.close();
-            return CLEAN;
+            return lost.isEmpty() ? CLEAN : report(lost, config.stateDir());
         }
-        int code = report(unsaved, stateDir);
+        int code = report(unsaved, config.stateDir());
         stack.abandon(); // Otherwise the session would stay suspended for days.
         return code;
     }
 
-    private static int report(List<String> unsaved, Path stateDir) {
+    /** Logs and stores the names of files with lost changes, and returns the exit code for that. */
+    static int report(List<String> unsaved, Path stateDir) {
         unsaved.forEach(file -> LOG.error("Unsaved data is lost: {}", file));
         try {
             Files.write(stateDir.resolve(UNSAVED_FILE), unsaved);
@@ -225,38 +363,32 @@ public final class Mount {
     }
 
     /** Handles a signal. The process ends with the right code when everything is written. */
-    private static void stop(
-            FuseMount mount,
-            ClientStack stack,
-            Path stateDir,
-            CountDownLatch ended,
-            AtomicBoolean stopping,
-            int[] code) {
-        stopping.set(true);
+    void stop() {
+        if (ended.getCount() == 0) {
+            return; // The process is exiting by itself.
+        }
+        onEnding();
         try {
             // umount(2) waits for mapped pages, which may in turn wait for unresponsive servers.
-            if (mount.isMounted()
-                    && !Thread.ofPlatform()
-                            .daemon()
-                            .start(() -> unmount(mount, stack))
-                            .join(UNMOUNT_MAX)) {
+            if (adapter.isMounted()
+                    && !Thread.ofPlatform().daemon().start(this::unmount).join(UNMOUNT_MAX)) {
                 stack.vfs().finalFlush().giveUpMappedPages();
-                mount.abort();
+                adapter.abort();
             }
             if (!ended.await(STOP_S, TimeUnit.SECONDS)) {
                 LOG.error("Gave up after {} s", STOP_S);
-                code[0] = report(stack.unsaved(), stateDir);
+                exitCode = report(stack.unsaved(), config.stateDir());
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
-        Runtime.getRuntime().halt(code[0]);
+        Runtime.getRuntime().halt(exitCode);
     }
 
-    private static void unmount(FuseMount mount, ClientStack stack) {
+    private void unmount() {
         try {
-            mount.unmount();
-            if (mount.awaitEnd(UNMOUNT_WAIT) || !mount.isMounted()) {
+            adapter.unmount();
+            if (adapter.awaitEnd(UNMOUNT_WAIT) || !adapter.isMounted()) {
                 return;
             }
             LOG.warn(
@@ -264,9 +396,9 @@ public final class Mount {
         } catch (MountException e) {
             LOG.warn(
                     "{}; detaching it: programs that still use it will get errors", e.getMessage());
-            mount.detach();
+            adapter.detach();
         }
         stack.flushMappedPages();
-        mount.abort();
+        adapter.abort();
     }
 }

@@ -16,6 +16,7 @@ import org.keelfs.client.quorum.RelayMode;
 import org.keelfs.client.volume.VolumeFiles;
 import org.keelfs.config.Setting;
 import org.keelfs.fuse.kernel.MountFlag;
+import org.keelfs.fuse.kernel.MountOptions;
 import org.keelfs.model.Name;
 import org.keelfs.process.HeapLimit;
 import org.keelfs.rpc.TransportKind;
@@ -146,7 +147,12 @@ public record MountConfig(
                                 "sync(2) and syncfs(2) flush all changes; needs root and a"
                                         + " loop device, and gives the mount the type fuseblk",
                         value = "false")
-                boolean syncfs) {
+                boolean syncfs,
+        @Setting(
+                        doc =
+                                "A new process takes over the mount after a crash and for `keelfs mount --restart`; needs Linux 6.9",
+                        value = "true")
+                boolean restart) {
     /** Smallest write buffer: four frames of 1 MiB. One file needs this much to keep moving. */
     static final long BUFFER_BYTES_MIN = 4L << 20;
 
@@ -191,6 +197,22 @@ public record MountConfig(
                         : path().stream()
                                 .map(Name::toString)
                                 .collect(Collectors.joining("/", ":/", "")));
+    }
+
+    /** The options for the kernel adapter. */
+    MountOptions mountOptions() {
+        return new MountOptions(
+                source(),
+                allowOther,
+                flags(),
+                acl,
+                MountOptions.READERS_BY_CPU,
+                MountOptions.MOVED_BYTES_MAX,
+                readAheadKb,
+                locks,
+                List.of(stateDir.toAbsolutePath()),
+                true,
+                syncfs);
     }
 
     /** The options of mount(8) that are on. */

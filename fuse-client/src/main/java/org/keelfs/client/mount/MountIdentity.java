@@ -1,58 +1,80 @@
 package org.keelfs.client.mount;
 
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
-import java.nio.channels.FileLock;
 import java.nio.channels.OverlappingFileLockException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.security.SecureRandom;
+import java.util.Arrays;
 import java.util.HexFormat;
-import org.jspecify.annotations.Nullable;
 import org.keelfs.base.AtomicFile;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.client.restart.Fact;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.wire.MessageLimits;
 
 /**
  * The persistent identity of a mount, kept in its state directory and protected by a lock file. The
  * holder of the lock knows that any earlier process with this identity has exited, and may
- * therefore have that process's session evicted immediately (DESIGN, "Leases").
+ * therefore have that process's session evicted immediately (DESIGN, "Leases"). A successor gets
+ * the identity from the mount's record instead, because its predecessor may still hold the lock.
+ * Guarded by its own monitor.
  */
 final class MountIdentity implements AutoCloseable {
     private static final int ID_BYTES = MessageLimits.MOUNT_ID_BYTES_MAX;
 
-    private final FileChannel channel;
     private final Path file;
-    private final byte[] id;
+    private byte[] id = random();
+    private MountRecord record = MountRecord.NONE;
 
-    private MountIdentity(FileChannel channel, Path file) throws IOException {
-        this.channel = channel;
-        this.file = file;
-        this.id = Files.exists(file) ? read(file) : make(file);
+    /** The lock file. Commands find the state directory of a process by this open file. */
+    private final FileChannel channel;
+
+    private boolean isLocked;
+
+    private MountIdentity(Path stateDir) throws IOException {
+        Files.createDirectories(stateDir);
+        this.file = stateDir.resolve("mount.id");
+        this.channel =
+                FileChannel.open(
+                        stateDir.resolve("mount.lock"),
+                        StandardOpenOption.CREATE,
+                        StandardOpenOption.WRITE);
     }
 
+    /** Returns a random identity that no file has, for the trial session of a successor. */
+    static MountIdentity forTrial(Path stateDir) {
+        try {
+            return new MountIdentity(stateDir);
+        } catch (IOException e) {
+            throw unusable(stateDir, e);
+        }
+    }
+
+    /** Locks a state directory, and takes its identity. */
     static MountIdentity take(Path stateDir) {
         try {
-            Files.createDirectories(stateDir);
-            FileChannel channel =
-                    FileChannel.open(
-                            stateDir.resolve("mount.lock"),
-                            StandardOpenOption.CREATE,
-                            StandardOpenOption.WRITE);
-            if (!lock(channel)) {
-                channel.close();
+            var identity = new MountIdentity(stateDir);
+            if (!identity.tryLock()) {
+                identity.close();
                 throw new FsException(
                         Errno.EBUSY, stateDir + " is in use by another process of this mount");
             }
-            return new MountIdentity(channel, stateDir.resolve("mount.id"));
+            identity.readOrWrite();
+            return identity;
         } catch (IOException e) {
-            throw new FsException(
-                    Errno.EIO,
-                    "state directory " + stateDir + " cannot be used: " + e.getMessage());
+            throw unusable(stateDir, e);
         }
+    }
+
+    private static FsException unusable(Path stateDir, IOException e) {
+        return new FsException(
+                Errno.EIO, "state directory " + stateDir + " cannot be used: " + e.getMessage());
     }
 
     /**
@@ -66,47 +88,95 @@ final class MountIdentity implements AutoCloseable {
         Files.deleteIfExists(stateDir.resolve("mount.lock"));
     }
 
-    private static boolean lock(FileChannel channel) throws IOException {
+    private synchronized boolean tryLock() throws IOException {
         try {
-            @Nullable FileLock lock = channel.tryLock();
-            return lock != null;
-        } catch (OverlappingFileLockException e) {
-            return false;
+            isLocked = channel.tryLock() != null;
+        } catch (OverlappingFileLockException _) {
+            isLocked = false;
+        }
+        return isLocked;
+    }
+
+    private synchronized void readOrWrite() throws IOException {
+        byte[] stored = read();
+        if (stored.length == ID_BYTES) {
+            id = stored;
+        } else {
+            write();
         }
     }
 
-    private static byte[] read(Path file) throws IOException {
-        byte[] id = HexFormat.of().parseHex(Files.readString(file).strip());
-        return id.length == ID_BYTES ? id : make(file);
+    private byte[] read() throws IOException {
+        return Files.exists(file)
+                ? HexFormat.of().parseHex(Files.readString(file).strip())
+                : new byte[0];
     }
 
-    private static byte[] make(Path file) throws IOException {
+    private static byte[] random() {
         byte[] id = new byte[ID_BYTES];
         new SecureRandom().nextBytes(id);
+        return id;
+    }
+
+    private void write() throws IOException {
         AtomicFile.write(
                 file,
                 HexFormat.of().formatHex(id).getBytes(StandardCharsets.US_ASCII),
                 "rw-------");
-        return id;
     }
 
-    byte[] id() {
+    synchronized byte[] id() {
         return id.clone();
+    }
+
+    /** Keeps this identity and all later ones in the mount's record. */
+    synchronized void keepIn(MountRecord kept) {
+        record = kept;
+        record.add(fact());
+    }
+
+    private Fact.Identity fact() {
+        var bytes = ByteBuffer.wrap(id);
+        return new Fact.Identity(bytes.getLong(), bytes.getLong());
+    }
+
+    /** Takes the identity of the previous process. */
+    synchronized void inherit(Fact.Identity fact) {
+        id = ByteBuffer.allocate(ID_BYTES).putLong(fact.high()).putLong(fact.low()).array();
+    }
+
+    /**
+     * Locks the state directory for an inherited identity, unless it now belongs to a newer mount.
+     *
+     * @return false while the previous process holds the lock
+     */
+    synchronized boolean tryLockInherited() throws IOException {
+        if (Arrays.equals(read(), id)) {
+            return tryLock();
+        }
+        channel.close();
+        return true;
     }
 
     /**
      * Takes a new identity for this and later processes. The old one belongs to another live mount.
      */
-    byte[] renew() {
+    synchronized byte[] renew() {
+        Fact.Identity old = fact();
+        id = random();
+        record.replace(old, fact());
         try {
-            return make(file);
+            if (isLocked) {
+                write();
+            }
+            return id();
         } catch (IOException e) {
             throw new FsException(Errno.EIO, file + " cannot be written: " + e.getMessage());
         }
     }
 
     @Override
-    public void close() {
+    public synchronized void close() {
         try {
             channel.close();
         } catch (IOException e) {

@@ -40,7 +40,12 @@ final class Subtree {
      * Finds the directory, and returns the file system below it. Throws ENOENT, ENOTDIR or EACCES.
      */
     FileSystem open(FileSystem files) {
-        top = find(files);
+        return openAt(files, find(files));
+    }
+
+    /** Returns the file system below a directory that an earlier process has found. */
+    FileSystem openAt(FileSystem files, InodeId directory) {
+        top = directory;
         return path.isEmpty() ? files : new SubtreeFileSystem(files, this);
     }
 

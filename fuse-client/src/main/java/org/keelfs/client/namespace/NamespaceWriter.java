@@ -1,5 +1,6 @@
 package org.keelfs.client.namespace;
 
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -26,6 +27,8 @@ import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.lease.AwaitedUse;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.meta.MetadataSession;
+import org.keelfs.client.restart.Fact.QueuedChange;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
@@ -90,6 +93,10 @@ public final class NamespaceWriter {
 
     private final LocalCommands local;
     private final CoveredNames names;
+    private final MountRecord record;
+
+    /** What the {@link #record} has of the queue, in its order. */
+    private final ArrayDeque<QueuedChange> recorded = new ArrayDeque<>();
 
     /**
      * Number of batches whose caller was killed or has timed out. Until their outcome is known the
@@ -117,6 +124,7 @@ public final class NamespaceWriter {
      * @param session an open session
      * @param enabled if false, every command waits for the server (setting sync_namespace)
      * @param timeoutMs time limit of an operation, which then fails with EIO
+     * @param record keeps the queued changes, so that a successor can report their loss
      */
     public NamespaceWriter(
             MetadataSession session,
@@ -124,7 +132,9 @@ public final class NamespaceWriter {
             MetadataCache cache,
             Clock clock,
             boolean enabled,
-            long timeoutMs) {
+            long timeoutMs,
+            MountRecord record) {
+        this.record = record;
         this.session = session;
         this.clock = clock;
         this.leases = leases;
@@ -268,16 +278,39 @@ public final class NamespaceWriter {
             Job job, List<IssuedCommand> commands, AwaitedUse use) {
         LocalCommands l = localOfSession();
         l.learnPool(session.inodePool());
-        List<CommandOutcome> outcomes = l.run(job, commands, System.nanoTime());
+        long nowNs = System.nanoTime();
+        long number = queue.lastNumber();
+        List<CommandOutcome> outcomes = l.run(job, commands, nowNs);
         if (outcomes == null) {
             return null;
         }
         CommandOutcome last = outcomes.getLast().orThrow();
+        for (int i = 0; i < commands.size() && record.isKept(); i++) {
+            new QueuedCommand(commands.get(i), job, nowNs, outcomes.get(i))
+                    .facts(++number)
+                    .forEach(this::addToRecord);
+        }
         if (commands.getLast().command() instanceof CreateCommand) {
             leases.onMade(last.inodeOrThrow().inode(), use);
         }
         wakeSender();
         return last;
+    }
+
+    private void addToRecord(QueuedChange change) {
+        recorded.add(change);
+        record.add(change);
+    }
+
+    private void removeAnsweredFromRecord() {
+        while (!recorded.isEmpty() && recorded.getFirst().number() <= queue.answered()) {
+            record.remove(recorded.removeFirst());
+        }
+    }
+
+    /** The inode numbers of the session that no command has used. */
+    public synchronized InodePool unusedInodes() {
+        return localOfSession().session().pool().merged(session.inodePool());
     }
 
     // ---- decided by the server ----
@@ -649,6 +682,7 @@ public final class NamespaceWriter {
      */
     synchronized void onAnswered(Next next) {
         queue.onAnswered(next.batch);
+        removeAnsweredFromRecord();
         if (replay != null && queue.isEmpty()) {
             replay.end();
             replay = null;
@@ -716,6 +750,7 @@ public final class NamespaceWriter {
         List<Item<QueuedCommand>> lost;
         synchronized (this) {
             lost = queue.onLost();
+            removeAnsweredFromRecord();
             replay = null;
             losses += lost.isEmpty() ? 0 : 1;
             idle = true;

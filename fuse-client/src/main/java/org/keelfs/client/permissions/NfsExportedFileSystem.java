@@ -81,6 +81,11 @@ public final class NfsExportedFileSystem extends ForwardingFileSystem {
         this.invalidateAllAttributes = invalidateAllAttributes;
     }
 
+    /** Records that an NFS server had started before this process took over the mount. */
+    public void markExported() {
+        isExported = true;
+    }
+
     /** A thread of Ganesha that has taken a client's identity is checked by the kernel instead. */
     private boolean isFromNfsServer(Call call) {
         return call.caller().uid() == 0 && isNfsServer.test(call.pid());

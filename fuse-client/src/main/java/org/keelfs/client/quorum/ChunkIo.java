@@ -189,6 +189,14 @@ public final class ChunkIo implements AutoCloseable {
         return layouts.progress();
     }
 
+    /**
+     * Returns a timestamp counter that is above this one and above all that the session has used. A
+     * successor continues from it, because no timestamp may be used twice.
+     */
+    public long counterAbove(long used) {
+        return opener.counters().nextAbove(used);
+    }
+
     /** Rounds of this mount, for metrics. */
     public RoundStatistics rounds() {
         return opener.rounds();
@@ -646,7 +654,7 @@ public final class ChunkIo implements AutoCloseable {
     public void close() {
         sweeping.cancel(false);
         shedding.cancel(false);
-        spares().close();
+        spares().giveBackAll();
         ticker.close();
         nodes.close();
     }

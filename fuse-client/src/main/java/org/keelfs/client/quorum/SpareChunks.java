@@ -26,7 +26,7 @@ import org.slf4j.LoggerFactory;
  * Allocates the first chunks of files that this mount has not created yet, so that the fsync of a
  * new file does not wait for a layout from the metadata server (DESIGN, "Metadata operations").
  * Once the mount has written a sequence of new files, it requests chunks in batches for the inode
- * numbers that it will use next. Guarded by its own monitor; only {@link #close} blocks.
+ * numbers that it will use next. Guarded by its own monitor; only {@link #giveBackAll} blocks.
  *
  * <p>A spare chunk is either taken by the first write to its file or returned to the server, never
  * both.
@@ -221,8 +221,8 @@ public final class SpareChunks {
         var _ = giveBack(spare -> nowNs - spare.askedNs >= LIFE_NS);
     }
 
-    /** Returns all spare chunks to the server. */
-    void close() {
+    /** Returns all spare chunks to the server. Waits for a second at most. */
+    public void giveBackAll() {
         giveBack(_ -> true).completeOnTimeout(null, CLOSE_MS, TimeUnit.MILLISECONDS).join();
     }
 

@@ -21,7 +21,7 @@ import org.keelfs.model.InodeId;
 final class CloseOperations {
     private final Leases leases;
     private final FileData data;
-
+    private final FileWriters writers;
     private final InodeAccess access;
     private final Handles handles;
     private final UnlinkGrace kept;
@@ -37,7 +37,7 @@ final class CloseOperations {
         this.writeBack = writeBack;
         this.leases = parts.leases();
         this.data = parts.data();
-
+        this.writers = parts.writers();
         this.access = parts.access();
         this.handles = handles;
         this.kept = kept;
@@ -57,8 +57,9 @@ final class CloseOperations {
         }
         writeBack.onClose(call, inode);
         FsException failure = storeIfSpaceIsShort(call, inode);
+        writers.forgetIfSaved(inode);
         try (FileState state = access.lock(call, inode)) {
-            Errno error = state.errors.after(open.errorsSeen);
+            Errno error = state.errors.after(open.errorsSeen());
             if (error != null) {
                 throw state.lostWrite(error);
             }

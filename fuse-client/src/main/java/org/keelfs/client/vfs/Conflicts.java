@@ -5,6 +5,7 @@ import java.util.SequencedSet;
 import java.util.function.Function;
 import org.keelfs.model.InodeId;
 import org.keelfs.wire.proto.MetadataProto.ConflictsValue;
+import org.keelfs.wire.proto.RestartProto.ReleasedSession;
 
 /**
  * Records the files for which this mount has recently lost pending changes or locks, so that {@code
@@ -30,6 +31,16 @@ public final class Conflicts {
             inodes.removeLast();
         }
         lastMs = System.currentTimeMillis();
+    }
+
+    synchronized void describe(ReleasedSession.Builder session) {
+        inodes.forEach(inode -> session.addConflicts(inode.value()));
+        session.setLastConflictMs(lastMs);
+    }
+
+    synchronized void inherit(ReleasedSession session) {
+        session.getConflictsList().forEach(inode -> inodes.add(new InodeId(inode)));
+        lastMs = session.getLastConflictMs();
     }
 
     /**

@@ -454,7 +454,8 @@ final class FileOperations {
             // A locked state accepts no new lease grant, so a lost session makes the write fail.
             if (write.fromPageCache() && (state.pages.stale.get() > 0 || call.job().isStopped())) {
                 state.errors.add(Errno.EIO);
-                throw new FsException(Errno.EIO, inode + ": a mapped page is lost in a conflict");
+                throw new FsException(
+                        Errno.EIO, inode + ": a mapped page is lost in a conflict or a crash");
             }
             beforeWrite(call, state, handle);
             long at = write.append() ? state.owned().size() : write.offset();
@@ -525,7 +526,7 @@ final class FileOperations {
      */
     private void requireNoGap(FileState state, long handle, long at) {
         FileHandle open = at > state.owned().size() ? handles.file(handle) : null;
-        Errno lost = open == null ? null : state.errors.after(open.errorsSeen);
+        Errno lost = open == null ? null : state.errors.after(open.errorsSeen());
         if (lost != null) {
             throw state.lostWrite(lost);
         }
@@ -630,9 +631,9 @@ final class FileOperations {
             }
             // A recorded loss comes first: if a conflict has cancelled the creation of the file,
             // the flush fails only because the file does not exist.
-            Errno error = open == null ? null : state.errors.after(open.errorsSeen);
+            Errno error = open == null ? null : state.errors.after(open.errorsSeen());
             if (open != null && (error != null || failure != null)) {
-                open.errorsSeen = state.errors.tell();
+                handles.onErrorsSeen(handle, open, state.errors.tell());
             }
             if (error != null) {
                 throw state.lostWrite(error);
@@ -653,6 +654,7 @@ final class FileOperations {
         }
         // The file's directory entries may depend on commands that are newer than the file.
         writer.sync();
+        writers.forgetIfSaved(inode);
         // The job may have been stopped while this call waited.
         call.job().requireRunning();
     }

@@ -7,18 +7,23 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.Job;
+import org.keelfs.client.cache.MetadataCache;
+import org.keelfs.client.cache.MetadataCache.LastSeen;
 import org.keelfs.client.data.FileData;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
 import org.keelfs.client.inode.InodeAccess;
 import org.keelfs.client.inode.OwnedFile;
 import org.keelfs.client.namespace.NamespaceWriter;
+import org.keelfs.client.restart.Fact.UnsavedWrite;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.model.InodeId;
 
 /**
  * Tracks which jobs have written to files that are not saved yet, and when. This determines which
  * files must be stored before an unlock, and which must be discarded when a job has lost a lock or
- * a command. A file's entry is changed only under the file's lock, and is read without it.
+ * a command. The {@link MountRecord} gets each writing thread, so that a successor can tell it of a
+ * loss. A file's entry is changed only under the file's lock, and is read without it.
  */
 final class FileWriters {
     /**
@@ -45,7 +50,21 @@ final class FileWriters {
     /** The lists are not changed after they are put here. The latest writer comes last. */
     private final Map<InodeId, List<Writes>> byFile = new ConcurrentHashMap<>();
 
-    FileWriters(FileData data, FileStates states, InodeAccess access, NamespaceWriter writer) {
+    private final MetadataCache cache;
+    private final MountRecord record;
+
+    /** What the {@link #record} has of each file. */
+    private final Map<InodeId, List<UnsavedWrite>> recorded = new ConcurrentHashMap<>();
+
+    FileWriters(
+            FileData data,
+            FileStates states,
+            InodeAccess access,
+            NamespaceWriter writer,
+            MetadataCache cache,
+            MountRecord record) {
+        this.cache = cache;
+        this.record = record;
         this.data = data;
         this.states = states;
         this.access = access;
@@ -65,7 +84,11 @@ final class FileWriters {
         long nowNs = System.nanoTime();
         long firstNs = nowNs;
         List<Writes> next = new ArrayList<>(1);
-        for (Writes earlier : isSaved(state) ? List.<Writes>of() : of(state.inode)) {
+        boolean wasSaved = isSaved(state);
+        if (record.isKept()) {
+            addToRecord(call, state.inode, wasSaved);
+        }
+        for (Writes earlier : wasSaved ? List.<Writes>of() : of(state.inode)) {
             if (earlier.job.equals(call.job())) {
                 firstNs = earlier.firstNs;
             } else {
@@ -80,6 +103,25 @@ final class FileWriters {
         // Stopping a job sets the flag first and then reads this table, so at least one side sees
         // the other.
         call.job().requireRunning();
+    }
+
+    private void addToRecord(Call call, InodeId inode, boolean wasSaved) {
+        List<UnsavedWrite> writes = recorded.computeIfAbsent(inode, _ -> new ArrayList<>(1));
+        if (wasSaved) {
+            writes.forEach(record::remove);
+            writes.clear();
+        }
+        for (UnsavedWrite write : writes) {
+            if (write.thread() == call.pid()) {
+                return;
+            }
+        }
+        long parent = cache.lastSeen(inode) instanceof LastSeen seen ? seen.parent().value() : 0;
+        writes.add(new UnsavedWrite(inode, parent, call.job().id(), call.pid()));
+        record.add(writes.getLast());
+        if (writes.size() > WRITERS_MAX) {
+            record.remove(writes.removeFirst());
+        }
     }
 
     private boolean isSaved(FileState state) {
@@ -112,10 +154,17 @@ final class FileWriters {
 
     /** Forgets the files that are saved. Called about every second. Never waits. */
     void sweep() {
-        for (InodeId inode : byFile.keySet()) {
-            try (FileState state = data.isDirty(inode) ? null : access.tryLock(inode)) {
-                if (state != null && isSaved(state)) {
-                    byFile.remove(inode);
+        byFile.keySet().forEach(this::forgetIfSaved);
+    }
+
+    /** Forgets a file if it is saved, so that a crash reports no loss of it. Never waits. */
+    void forgetIfSaved(InodeId inode) {
+        boolean mayBeSaved = byFile.containsKey(inode) && !data.isDirty(inode);
+        try (FileState state = mayBeSaved ? access.tryLock(inode) : null) {
+            if (state != null && isSaved(state)) {
+                byFile.remove(inode);
+                if (recorded.remove(inode) instanceof List<UnsavedWrite> writes) {
+                    writes.forEach(record::remove);
                 }
             }
         }

@@ -35,17 +35,14 @@ public final class FinalFlush {
     private final DirectOperations direct;
     private final KernelCache kernel;
 
-    FinalFlush(
-            NamespaceWriter writer,
-            FileData data,
-            FileStates states,
-            WriteBacks writeBacks,
-            DirectOperations direct,
-            KernelCache kernel) {
+    private final FileWriters writers;
+
+    FinalFlush(VfsParts parts, WriteBacks writeBacks, DirectOperations direct, KernelCache kernel) {
         this.direct = direct;
-        this.writer = writer;
-        this.data = data;
-        this.states = states;
+        this.writer = parts.writer();
+        this.data = parts.data();
+        this.states = parts.states();
+        this.writers = parts.writers();
         this.writeBacks = writeBacks;
         this.kernel = kernel;
     }
@@ -90,6 +87,7 @@ public final class FinalFlush {
         }
         direct.syncAll();
         writer.sync();
+        writers.sweep();
         if (!failures.isEmpty()) {
             throw failures.getFirst();
         }
@@ -113,9 +111,19 @@ public final class FinalFlush {
      */
     public void syncAndReport(boolean owner) {
         storeChanges();
-        long lost = states.all().stream().filter(state -> state.errors.tellSync(owner)).count();
+        int lost = takeUnreported(owner).size();
         FsException.require(
                 lost == 0, Errno.EIO, "changes of " + Plural.of(lost, "file") + " were lost");
+    }
+
+    /**
+     * Returns the inodes whose loss {@link #syncAndReport} would report, which it then will not.
+     */
+    public List<InodeId> takeUnreported(boolean owner) {
+        return states.all().stream()
+                .filter(state -> state.errors.tellSync(owner))
+                .map(state -> state.inode)
+                .toList();
     }
 
     private void storeChanges() {

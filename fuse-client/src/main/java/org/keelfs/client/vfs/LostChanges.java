@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Printable;
@@ -209,6 +210,26 @@ final class LostChanges implements ReplayTarget {
         mappedBy(job).forEach(this::dropStalePages);
     }
 
+    /**
+     * Drops the pages of a file that was open when the previous process crashed, because its lease
+     * is lost. A page that an application has modified is reported by fsync(2). Never waits.
+     */
+    void dropInheritedPages(FileState state, Consumer<InodeId> onLost) {
+        int errorsBefore = state.errors.count();
+        state.pages.stale.incrementAndGet();
+        kernel.blocking.execute(
+                () -> {
+                    try {
+                        kernel.cache.invalidateData(state.inode, 0, 0);
+                    } finally {
+                        state.pages.stale.decrementAndGet();
+                    }
+                    if (state.errors.count() > errorsBefore) {
+                        onLost.accept(state.inode);
+                    }
+                });
+    }
+
     /** Whether this is a regular file whose WRITE lease the mount holds. */
     boolean isOwnedFile(InodeId inode) {
         return parts.states().ifPresent(inode) instanceof FileState state
@@ -259,7 +280,7 @@ final class LostChanges implements ReplayTarget {
     private void warnWriters(InodeId inode) {
         if (parts.states().ifPresent(inode) instanceof FileState state) {
             for (FileWriters.Writes writes : parts.writers().of(inode)) {
-                jobs.onDataLost(writes.job(), writes.thread(), state.errors::hasUnreported);
+                jobs.onDataLost(writes.job(), writes.thread(), inode, state.errors::hasUnreported);
             }
         }
     }

@@ -196,7 +196,11 @@ final class OpenOperations {
         }
         boolean contended =
                 leases.isContended(state.inode) || leases.holds(state.inode, LeaseMode.DIRECT);
+        boolean dropsPages = leases.mayHaveOlderPages(state.inode) && !state.handles.isOpen();
         Opened opened = addHandle(call, state, flags, contended);
+        if (dropsPages) {
+            return opened.withoutCache();
+        }
         boolean reads = (flags & OpenFlags.ACCESS_MASK) != OpenFlags.WRITE_ONLY;
 
         if (!reads || !accessTimes.isDue(attributes, flags)) {

@@ -76,9 +76,8 @@ public final class Vfs implements FileSystem {
     private final NamespaceWriter writer;
     private final MetadataCache cache;
     private final FileData data;
-    private final FileStates states = new FileStates();
-
-    private final Handles handles = new Handles();
+    private final FileStates states;
+    private final Handles handles;
     private final KernelNames kernelNames;
     private final LatestLookups lookups;
     private final MovedFiles moved;
@@ -142,8 +141,9 @@ public final class Vfs implements FileSystem {
         this.writer = writer;
         this.cache = cache;
         this.data = data;
+        this.states = new FileStates(options.record());
+        this.handles = new Handles(options.record());
         int chunkBytes = session.volume().getChunkBytes();
-
         this.reader = new InodeReader(leases, writer, cache, data, states, meta, kernelNames);
         this.access = new InodeAccess(leases, states, reader);
         var pins = new Pins(leases, writer, cache, data, states, access);
@@ -153,7 +153,7 @@ public final class Vfs implements FileSystem {
         var usage = new PendingUsage(writer, data, states, writeBacks, unlinkGrace);
         this.quotas = new MountQuotas(session, reader, usage, cache::path);
         this.jobs = options.jobs();
-        this.writers = new FileWriters(data, states, access, writer);
+        this.writers = new FileWriters(data, states, access, writer, cache, options.record());
         VfsParts parts = parts(pins, session::execute);
         this.accessTimes =
                 new AccessTimes(access, clock, options.atimePolicy(), handles, reader, writeBacks);
@@ -293,7 +293,23 @@ public final class Vfs implements FileSystem {
 
     /** Returns an object that saves all changes at unmount. */
     public FinalFlush finalFlush() {
-        return new FinalFlush(writer, data, states, writeBacks, files.direct, kernel);
+        return new FinalFlush(resumption.parts(), writeBacks, files.direct, kernel);
+    }
+
+    /** Returns the steps with which this process prepares for a planned restart. */
+    public Departure departure() {
+        return new Departure(
+                resumption.parts(),
+                finalFlush(),
+                kernelNames,
+                leaseReturns,
+                unlinkGrace,
+                conflicts());
+    }
+
+    /** Returns the steps with which this process takes over from the previous one. */
+    public Inheritance inheritance() {
+        return new Inheritance(resumption, handles, jobs, unlinkGrace, openPins, conflicts());
     }
 
     /**

@@ -2,11 +2,14 @@ package org.keelfs.client.vfs;
 
 import org.keelfs.client.api.AtimePolicy;
 import org.keelfs.client.job.Jobs;
+import org.keelfs.client.restart.MountRecord;
 
 /**
  * The mount options that affect {@link Vfs}.
  *
  * @param syncClose whether close(2) writes back a modified file
  * @param jobs identifies the job of each caller, and whether it is stopped
+ * @param record keeps what a successor of this process needs to know
  */
-public record VfsOptions(AtimePolicy atimePolicy, boolean syncClose, Jobs jobs) {}
+public record VfsOptions(
+        AtimePolicy atimePolicy, boolean syncClose, Jobs jobs, MountRecord record) {}

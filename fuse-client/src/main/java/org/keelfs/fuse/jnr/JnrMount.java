@@ -100,7 +100,7 @@ public final class JnrMount extends MountLife {
             throw new MountException("interrupted while mounting on " + dir(), e);
         }
         onMounted();
-        var _ = onServed();
+        onServed(MountPoint.mountedOn(dir()));
         operations.disownShutdownHook();
         LOG.info("mounted on {} with libfuse 2", dir());
     }

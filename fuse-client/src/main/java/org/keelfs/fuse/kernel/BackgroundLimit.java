@@ -16,7 +16,9 @@ final class BackgroundLimit {
     private static final Logger LOG = LoggerFactory.getLogger(BackgroundLimit.class);
 
     private final Path file;
-    private int extra;
+
+    /** Unknown at first, because an earlier process of this mount may have raised the limit. */
+    private int extra = -1;
 
     BackgroundLimit(MountPoint.Mounted mounted) {
         this.file = Mounting.abortFile(mounted).resolveSibling("max_background");

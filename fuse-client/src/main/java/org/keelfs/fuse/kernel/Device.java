@@ -38,18 +38,15 @@ final class Device implements AutoCloseable {
         return new Device(fd);
     }
 
-    /** Opens a second descriptor of the same connection, with a queue of its own. */
-    Device cloned() {
-        Device clone = open();
+    /** Attaches this unused descriptor to the connection of another, with a queue of its own. */
+    void join(Device connected) {
         var source = new NativeBuffer(Integer.BYTES);
-        source.bytes().putInt(0, fd());
+        source.bytes().putInt(0, connected.fd());
         long request = Integer.toUnsignedLong(FuseStructs.DEV_IOC_CLONE);
-        if (Libc.CALLS.ioctl(clone.fd(), request, source.address(0, Integer.BYTES)) != 0) {
-            String error = Libc.error();
-            clone.close();
-            throw new MountException("cannot clone the descriptor of " + PATH + ": " + error);
+        if (Libc.CALLS.ioctl(fd(), request, source.address(0, Integer.BYTES)) != 0) {
+            throw new MountException(
+                    "cannot clone the descriptor of " + PATH + ": " + Libc.error());
         }
-        return clone;
     }
 
     int fd() {

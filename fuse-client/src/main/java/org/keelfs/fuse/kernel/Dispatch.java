@@ -16,7 +16,9 @@ import org.keelfs.client.api.Created;
 import org.keelfs.client.api.Entry;
 import org.keelfs.client.api.FileLock;
 import org.keelfs.client.api.FileSystem;
+import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.lease.KernelCache;
+import org.keelfs.fuse.kernel.protocol.FuseStructs;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.AccessIn;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.BatchForgetIn;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.CopyFileRange;
@@ -191,6 +193,33 @@ final class Dispatch {
             }
             default -> {}
         }
+    }
+
+    /** Whether a request changes a file or a directory, so that it must not run twice. */
+    static boolean isChange(Exchange x) {
+        return switch (x.opcode()) {
+            case Opcode.SETATTR,
+                    Opcode.SYMLINK,
+                    Opcode.MKNOD,
+                    Opcode.MKDIR,
+                    Opcode.UNLINK,
+                    Opcode.RMDIR,
+                    Opcode.RENAME,
+                    Opcode.RENAME2,
+                    Opcode.LINK,
+                    Opcode.CREATE,
+                    Opcode.TMPFILE,
+                    Opcode.WRITE,
+                    Opcode.SETXATTR,
+                    Opcode.REMOVEXATTR,
+                    Opcode.FALLOCATE,
+                    Opcode.COPY_FILE_RANGE,
+                    Opcode.COPY_FILE_RANGE_64 ->
+                    true;
+            case Opcode.OPEN -> has(x.intAt(OpenIn.FLAGS), OpenFlags.TRUNCATE);
+            case Opcode.IOCTL -> x.intAt(FuseStructs.Ioctl.IN_BYTES) > 0;
+            default -> false;
+        };
     }
 
     /** Whether a request concerns only a directory of the live volume, and none of its entries. */

@@ -125,6 +125,11 @@ final class Exchange {
         return unique;
     }
 
+    /** Whether an earlier process has already read this request (FUSE_UNIQUE_RESEND). */
+    boolean isResent() {
+        return unique < 0;
+    }
+
     InodeId inode() {
         return new InodeId(nodeId);
     }

@@ -12,11 +12,13 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.Plural;
 import org.keelfs.client.activity.Activity;
 import org.keelfs.client.activity.Inspector;
 import org.keelfs.client.api.FileSystem;
+import org.keelfs.client.api.RequestGate;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.fuse.kernel.protocol.Opcode;
 import org.slf4j.Logger;
@@ -29,6 +31,9 @@ import org.slf4j.LoggerFactory;
  */
 public final class KernelMount extends MountLife {
     private static final Logger LOG = LoggerFactory.getLogger(KernelMount.class);
+
+    /** The names of the threads that read requests begin with this. */
+    public static final String READER_NAME = "fuse-reader-";
 
     /**
      * Interval between checks for killed processes with a waiting request. Such a process exits
@@ -47,16 +52,23 @@ public final class KernelMount extends MountLife {
                             Thread.ofPlatform().daemon().name("fuse-notify-", 0).factory()),
                     threads(Notifier.NAME_THREADS, "fuse-names-"),
                     requests);
-    private final KillWatchdog watchdog = new KillWatchdog();
+    private final RequestGate gate = new RequestGate();
+    private final int readers;
     private final List<Device> devices = new ArrayList<>();
     private final AtomicInteger readersLeft = new AtomicInteger();
     private final ScheduledExecutorService watch =
             Executors.newSingleThreadScheduledExecutor(
                     Thread.ofPlatform().daemon().name("fuse-watch").factory());
 
-    private KernelMount(Path dir, MountOptions options) {
+    private volatile @Nullable KernelConnection connection;
+    private volatile boolean refusesResentChanges;
+
+    private KernelMount(Path dir, MountOptions options, int readers, List<Integer> descriptors) {
         super(dir);
         this.options = options;
+        this.readers = readers;
+        descriptors.stream().limit(readers).map(Device::new).forEach(devices::add);
+        descriptors.stream().skip(readers).map(Device::new).forEach(Device::close);
     }
 
     private static ExecutorService threads(int count, String name) {
@@ -71,7 +83,39 @@ public final class KernelMount extends MountLife {
      * @throws MountException with a message for the user
      */
     public static KernelMount prepare(Path dir, MountOptions options) {
-        return new KernelMount(MountPoint.checked(dir, options.ownDirectories()), options);
+        return prepare(dir, options, List.of());
+    }
+
+    /**
+     * Like {@link #prepare(Path, MountOptions)}, but reads requests only through descriptors that
+     * another process also has. The connection and its requests then outlive this process.
+     *
+     * @param descriptors unused descriptors of /dev/fuse, or none to open new ones
+     */
+    public static KernelMount prepare(Path dir, MountOptions options, List<Integer> descriptors) {
+        int readersMax = descriptors.isEmpty() ? Integer.MAX_VALUE : descriptors.size();
+        return new KernelMount(
+                MountPoint.checked(dir, options.ownDirectories()),
+                options,
+                Math.min(options.readersOrDefault(), readersMax),
+                descriptors);
+    }
+
+    /**
+     * Prepares to serve a connection that another process has mounted. Reads no request before
+     * {@link #start}.
+     *
+     * @param descriptors those that the other process has passed to {@link #prepare}
+     */
+    public static KernelMount inherit(
+            Path dir,
+            MountOptions options,
+            KernelConnection connection,
+            List<Integer> descriptors) {
+        var mount = new KernelMount(dir, options, connection.readers(), descriptors);
+        mount.connection = connection;
+        mount.notifier.connect(mount.devices.getFirst(), connection.negotiation(), dir);
+        return mount;
     }
 
     @Override
@@ -84,39 +128,96 @@ public final class KernelMount extends MountLife {
         return activity;
     }
 
+    /** The gate that all requests of the kernel pass. */
+    public RequestGate gate() {
+        return gate;
+    }
+
+    /**
+     * Describes the connection. Null before the start, and if mountinfo does not list the mount.
+     */
+    public @Nullable KernelConnection connection() {
+        return connection;
+    }
+
+    /** Whether an inherited connection still exists. It may be called before {@link #start}. */
+    public boolean isConnected() {
+        return notifier.isConnected();
+    }
+
+    /**
+     * Has the kernel queue all requests again that the previous process has read but not answered.
+     * Call it after that process has stopped reading, and before {@link #start}.
+     *
+     * @param mayHaveRun whether that process may have carried out some of them. Those that change
+     *     something then fail with EIO, so that nothing is applied twice.
+     */
+    public void takeBackRequests(boolean mayHaveRun) {
+        refusesResentChanges = mayHaveRun;
+        notifier.resendRequests();
+    }
+
+    /** Takes an inherited mount out of the directory tree, without having served it. */
+    public void detachInherited() {
+        if (connection instanceof KernelConnection inherited && isConnected()) {
+            onMounted();
+            onServed(inherited.mounted());
+            detach();
+        }
+    }
+
     @Override
     public void start(FileSystem fileSystem, Inspector inspector) {
-        MountOptions allowed = options.within(fileSystem.privileges());
-        Device device = Mounting.mount(dir(), allowed);
-        devices.add(device);
+        Negotiation negotiation =
+                connection instanceof KernelConnection inherited
+                        ? inherited.negotiation()
+                        : mount(options.within(fileSystem.privileges()));
         onMounted();
-        try {
-
-            Negotiation negotiation = negotiate(device, allowed);
-            notifier.connect(device, negotiation, dir());
-            LOG.info(
-                    "mounted on {}: FUSE 7.{} (kernel 7.{}), flags {}, {}",
-                    dir(),
-                    negotiation.minor(),
-                    negotiation.kernelMinor(),
-                    Long.toHexString(negotiation.flags()),
-                    Plural.of(options.readersOrDefault(), "reader"));
-            var dispatch = new Dispatch(fileSystem, notifier, inspector, negotiation);
-            startReaders(device, new Serving(dispatch, requests, activity, waiters, options));
-        } catch (RuntimeException e) {
-            onUnmounted();
-            Mounting.unmount(dir(), true);
-            endThreads();
-            devices.forEach(Device::close);
-            throw e;
-        }
-        MountPoint.Mounted mounted = onServed();
-        Mounting.setReadAhead(mounted, options.readAheadKb());
         watch(requests::interruptKilled);
-        if (mounted != null) {
-            var limit = new BackgroundLimit(mounted);
+        if (connection instanceof KernelConnection known) {
+            onServed(known.mounted());
+            Mounting.setReadAhead(known.mounted(), options.readAheadKb());
+            var limit = new BackgroundLimit(known.mounted());
             watch(() -> limit.allowFor(requests.stalled()));
         }
+        // Last, because the readers shut everything down at once if the mount has already ended.
+        startReaders(fileSystem, inspector, negotiation);
+    }
+
+    private Negotiation mount(MountOptions allowed) {
+        Negotiation negotiation;
+        try (Device first = Mounting.mount(dir(), allowed)) {
+            try {
+                negotiation = negotiate(first, allowed);
+                while (devices.size() < readers) {
+                    devices.add(Device.open());
+                }
+                devices.forEach(device -> device.join(first));
+                notifier.connect(devices.getFirst(), negotiation, dir());
+            } catch (RuntimeException e) {
+                Mounting.unmount(dir(), true);
+                endThreads();
+                devices.forEach(Device::close);
+                throw e;
+            }
+        }
+        LOG.info(
+                "mounted on {}: FUSE 7.{} (kernel 7.{}), flags {}, {}",
+                dir(),
+                negotiation.minor(),
+                negotiation.kernelMinor(),
+                Long.toHexString(negotiation.flags()),
+                Plural.of(readers, "reader"));
+        if (MountPoint.mountedOn(dir()) instanceof MountPoint.Mounted mounted) {
+            connection =
+                    new KernelConnection(
+                            negotiation.minor(),
+                            negotiation.kernelMinor(),
+                            negotiation.flags(),
+                            readers,
+                            mounted);
+        }
+        return negotiation;
     }
 
     private void watch(Runnable check) {
@@ -152,17 +253,25 @@ public final class KernelMount extends MountLife {
         return result;
     }
 
-    private void startReaders(Device first, Serving serving) {
-        int count = options.readersOrDefault();
-        for (int i = 1; i < count; i++) {
-            devices.add(first.cloned());
+    private void startReaders(FileSystem fileSystem, Inspector inspector, Negotiation negotiation) {
+        var dispatch = new Dispatch(fileSystem, notifier, inspector, negotiation);
+        var serving =
+                new Serving(
+                        dispatch,
+                        requests,
+                        activity,
+                        waiters,
+                        gate,
+                        options.movedBytesMax(),
+                        readers);
+        if (refusesResentChanges) {
+            serving.refuseResentChanges();
         }
-        watchdog.start(dir(), devices);
-        readersLeft.set(count);
-        for (int i = 0; i < count; i++) {
+        readersLeft.set(readers);
+        for (int i = 0; i < readers; i++) {
             Thread.ofPlatform()
                     .daemon()
-                    .name("fuse-reader-" + i)
+                    .name(READER_NAME + i)
                     .start(new Reader(devices.get(i), serving, this::onReaderEnd));
         }
     }
@@ -207,7 +316,7 @@ public final class KernelMount extends MountLife {
     /** Returns false while a notification is still in progress. */
     @CanIgnoreReturnValue
     private boolean endThreads() {
-        watchdog.stop();
+
         watch.shutdown();
         waiters.shutdown();
         return notifier.end();

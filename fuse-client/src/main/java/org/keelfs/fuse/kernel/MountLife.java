@@ -40,13 +40,12 @@ public abstract class MountLife implements FuseMount {
     }
 
     /**
-     * Records that requests are now being served. Returns the mount's entry in mountinfo, if there
-     * is one.
+     * Records that requests are now being served.
+     *
+     * @param entry the mount's entry in mountinfo, if there is one
      */
-    protected final MountPoint.@Nullable Mounted onServed() {
-        MountPoint.Mounted found = MountPoint.mountedOn(dir);
-        connection = found;
-        return found;
+    protected final void onServed(MountPoint.@Nullable Mounted entry) {
+        connection = entry;
     }
 
     /** Records that no more requests will arrive. */

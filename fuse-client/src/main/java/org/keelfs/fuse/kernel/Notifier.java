@@ -112,6 +112,20 @@ final class Notifier implements KernelCache {
         device = to;
     }
 
+    /** Whether the file system is still mounted somewhere, and its connection is not aborted. */
+    synchronized boolean isConnected() {
+        return sendInode(attributesBuffer, InodeId.ROOT, ATTRIBUTES_ONLY, 0) == 0;
+    }
+
+    /** Has the kernel queue all requests again that have been read, but have no reply. */
+    synchronized void resendRequests() {
+        int result = send(attributesBuffer, Notify.RESEND, 0);
+        if (result != 0 && isConnected()) {
+            throw new MountException(
+                    "the kernel does not resend requests: " + Libc.CALLS.strerror(-result));
+        }
+    }
+
     @Override
     public boolean mapsDirectHandles() {
         return mapsDirectHandles;

@@ -8,6 +8,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.Invariant;
 import org.keelfs.client.activity.Activity;
 import org.keelfs.client.api.Call;
+import org.keelfs.client.api.RequestGate;
 import org.keelfs.client.api.WouldBlock;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.InterruptIn;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.WriteIn;
@@ -19,7 +20,7 @@ import org.slf4j.LoggerFactory;
  * Decides on which thread a request runs. Each request is first tried without blocking on the
  * reader thread that read it. If it has to wait, it does so on that reader while enough others
  * remain free, and otherwise moves to a virtual thread. This class also converts failures to errno
- * values. Thread-safe.
+ * values, and passes each request through the {@link RequestGate}. Thread-safe.
  */
 final class Serving {
     /**
@@ -53,6 +54,7 @@ final class Serving {
     private final Requests requests;
     private final Activity activity;
     private final Executor waiters;
+    private final RequestGate gate;
     private final NativeBufferPool smallReplies =
             new NativeBufferPool(Exchange.BODY_AT + SMALL_REPLY, SMALL_REPLIES_MAX);
     private final NativeBufferPool largeReplies;
@@ -62,25 +64,37 @@ final class Serving {
     /** Number of readers that keep reading requests while others block. */
     private final int readersMin;
 
+    private volatile boolean refusesResentChanges;
+
     /**
      * @param waiters starts a virtual thread for each task
+     * @param movedBytesMax see {@link MountOptions#movedBytesMax}
+     * @param readers the number of threads that call {@link #serveOnReader}
      */
     Serving(
             Dispatch dispatch,
             Requests requests,
             Activity activity,
             Executor waiters,
-            MountOptions options) {
+            RequestGate gate,
+            long movedBytesMax,
+            int readers) {
+        this.gate = gate;
         this.dispatch = dispatch;
         this.requests = requests;
         this.activity = activity;
         this.waiters = waiters;
         // Half for each direction. Otherwise reads could block the writes that they wait for.
-        int each = (int) Math.max(4, options.movedBytesMax() / 2 / BUFFER_BYTES);
+        int each = (int) Math.max(4, movedBytesMax / 2 / BUFFER_BYTES);
         this.largeReplies = new NativeBufferPool(BUFFER_BYTES, each);
         this.largeRequests = new NativeBufferPool(BUFFER_BYTES, each);
-        this.readersFree = new AtomicInteger(options.readersOrDefault());
-        this.readersMin = Math.max(1, options.readersOrDefault() / 2);
+        this.readersFree = new AtomicInteger(readers);
+        this.readersMin = Math.max(1, readers / 2);
+    }
+
+    /** Makes changes fail that a crashed process has read, because it may have applied them. */
+    void refuseResentChanges() {
+        refusesResentChanges = true;
     }
 
     /** Serves a request on a reader. Afterwards the exchange is free for the next request. */
@@ -89,14 +103,31 @@ final class Serving {
             requests.interrupt(x.longAt(InterruptIn.UNIQUE));
             return;
         }
+        if (x.isResent() && refusesResentChanges && Dispatch.isChange(x)) {
+            LOG.warn("{} was in progress during the crash; returned EIO", x);
+            x.replyError(Errno.EIO);
+            return;
+        }
         requests.retries.onRequest(x.pid(), x.sinceNs());
-        if (!(x.opcode() == Opcode.WRITE ? serveWatched(x, false) : serve(x, false))) {
+        if (!tryServe(x)) {
             try {
                 move(x);
             } catch (Throwable e) {
                 LOG.error("{} could not move to a thread of its own; returned ENOMEM", x, e);
                 x.replyError(Errno.ENOMEM);
             }
+        }
+    }
+
+    /** Serves a request unless it has to wait, and returns whether it did. */
+    private boolean tryServe(Exchange x) {
+        // The kernel does not resend a request that needs no reply.
+        if (x.opcode() == Opcode.FORGET || x.opcode() == Opcode.BATCH_FORGET) {
+            return serve(x, false);
+        }
+        try (RequestGate.Pass pass = gate.tryEnter()) {
+            return pass != null
+                    && (x.opcode() == Opcode.WRITE ? serveWatched(x, false) : serve(x, false));
         }
     }
 
@@ -279,10 +310,19 @@ final class Serving {
      */
     private void serveLockWait(Exchange x) {
         Requests.Ticket ticket = requests.enter(x);
+        try (RequestGate.Pass pass = gate.enter()) {
+            serveLockWait(x, ticket, pass);
+        }
+    }
+
+    private void serveLockWait(Exchange x, Requests.Ticket ticket, RequestGate.Pass pass) {
         Errno errno = null;
         try {
-            int bodyBytes = dispatch.serve(x, true);
-            Invariant.check(bodyBytes == 0, "a reply to SETLKW with a body");
+            pass.runLockWait(
+                    () ->
+                            Invariant.check(
+                                    dispatch.serve(x, true) == 0, "a reply to SETLKW with a body"),
+                    ticket::isInterrupted);
         } catch (Throwable e) {
             errno = failures.errno(x, e);
         } finally {
@@ -300,7 +340,7 @@ final class Serving {
 
     private void serveWaiting(Exchange x) {
         Requests.Ticket ticket = requests.enter(x);
-        try {
+        try (RequestGate.Pass _ = gate.enter()) {
             ScopedValue.where(Call.EARLY_ANSWER, x::replyError).run(() -> serveWatched(x, true));
         } finally {
             requests.leave(x, ticket);

@@ -8,6 +8,7 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.keelfs.base.Errno;
 import org.keelfs.client.api.Call;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
 import org.keelfs.model.FileType;
@@ -19,7 +20,7 @@ final class FileStatesTest {
     private static final Attributes EMPTY =
             new Attributes(FILE, FileType.REGULAR, 0644, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0);
 
-    private final FileStates states = new FileStates();
+    private final FileStates states = new FileStates(MountRecord.NONE);
 
     /** No call of these tests needs a lease, or finds a lock busy. */
     private final InodeAccess access = new InodeAccess(null, states, null);

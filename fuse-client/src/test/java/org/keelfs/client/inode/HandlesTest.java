@@ -5,11 +5,12 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.keelfs.client.restart.MountRecord;
 
 final class HandlesTest {
     @Test
     void anIdleListingLosesItsPageAndKeepsItsEnd() {
-        var handles = new Handles();
+        var handles = new Handles(MountRecord.NONE);
         var page = new DirectoryPage(0, List.of(), false, 700);
         for (int handle = 1; handle <= Handles.PAGES_MAX + 1; handle++) {
             handles.keepPage(handle, page);

@@ -17,7 +17,9 @@ import org.keelfs.base.FsException;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.Job;
 import org.keelfs.client.job.ProcessTable.ProcessStatus;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.model.Caller;
+import org.keelfs.model.InodeId;
 
 class JobsTest {
     private static final int ALICE = 1000;
@@ -57,7 +59,8 @@ class JobsTest {
                             return List.copyOf(running.keySet());
                         }
                     },
-                    "/mnt");
+                    "/mnt",
+                    MountRecord.NONE);
 
     private void start(int pid, int parent, int session, String program) {
         running.put(pid, new ProcessStatus(pid, parent, ALICE, program));
@@ -180,13 +183,13 @@ class JobsTest {
 
     @Test
     void lostDataFailsOneChangeOfItsWriterUnlessFsyncHasReportedIt() {
-        jobs.onDataLost(jobOf(CHILD), CHILD, () -> true);
+        jobs.onDataLost(jobOf(CHILD), CHILD, InodeId.ROOT, () -> true);
         assertTrue(mayChange(SHELL));
         assertFalse(mayChange(CHILD));
         assertTrue(mayChange(CHILD));
 
         var unreported = new AtomicBoolean(true);
-        jobs.onDataLost(jobOf(CHILD), CHILD, unreported::get);
+        jobs.onDataLost(jobOf(CHILD), CHILD, InodeId.ROOT, unreported::get);
         unreported.set(false);
         assertTrue(mayChange(CHILD));
     }

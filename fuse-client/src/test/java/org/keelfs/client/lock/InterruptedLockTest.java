@@ -24,6 +24,7 @@ import org.keelfs.client.api.Job;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.meta.QuietListener;
 import org.keelfs.client.meta.TestSession;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.lock.LockKind;
 import org.keelfs.lock.LockOp;
 import org.keelfs.lock.LockOwner;
@@ -50,7 +51,8 @@ class InterruptedLockTest {
     private final TestSession mount = new TestSession(this::call, new QuietListener(), TIMEOUT_MS);
 
     private final MetadataSession session = mount.session;
-    private final FileLocks locks = new FileLocks(session, mount.threads, 1, TIMEOUT_MS);
+    private final FileLocks locks =
+            new FileLocks(session, mount.threads, 1, TIMEOUT_MS, MountRecord.NONE);
 
     private CompletableFuture<RpcReply> call(
             Rpc<?, ?> method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {

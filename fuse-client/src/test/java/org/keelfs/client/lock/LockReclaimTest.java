@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import java.util.List;
 import java.util.concurrent.ConcurrentHashMap;
 import org.junit.jupiter.api.Test;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.lock.LockKind;
 import org.keelfs.lock.LockOp;
 import org.keelfs.lock.LockOwner;
@@ -16,7 +17,7 @@ import org.keelfs.model.SessionId;
 class LockReclaimTest {
     private static final SessionId SESSION = new SessionId(1);
     private final LockedInode inode =
-            new LockedInode(InodeId.ROOT, new ConcurrentHashMap<>(), _ -> {});
+            new LockedInode(InodeId.ROOT, new ConcurrentHashMap<>(), _ -> {}, MountRecord.NONE);
 
     private static RangeLock lock(LockKind kind, boolean exclusive, long start, long end) {
         return new RangeLock(new LockOwner(SESSION, kind, 7), exclusive, start, end, 0);

@@ -18,6 +18,7 @@ import org.keelfs.client.api.Job;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.meta.QuietListener;
 import org.keelfs.client.meta.TestSession;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.lock.LockKind;
 import org.keelfs.lock.LockOp;
 import org.keelfs.lock.LockOwner;
@@ -44,7 +45,8 @@ class LostSessionTest {
     private final TestSession mount = new TestSession(server, new TellsLocks(), TIMEOUT_MS);
 
     private final MetadataSession session = mount.session;
-    private final FileLocks locks = new FileLocks(session, mount.threads, 1, TIMEOUT_MS);
+    private final FileLocks locks =
+            new FileLocks(session, mount.threads, 1, TIMEOUT_MS, MountRecord.NONE);
 
     private final class TellsLocks extends QuietListener {
         @Override

@@ -40,6 +40,7 @@ import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.meta.QuietListener;
 import org.keelfs.client.meta.Replies;
 import org.keelfs.client.meta.TestSession;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
 import org.keelfs.model.FileType;
@@ -103,7 +104,9 @@ class NamespaceWriterTest {
     @BeforeEach
     void open() {
         session.open();
-        writer = new NamespaceWriter(session, leases, cache, Clock.SYSTEM, true, TIMEOUT_MS);
+        writer =
+                new NamespaceWriter(
+                        session, leases, cache, Clock.SYSTEM, true, TIMEOUT_MS, MountRecord.NONE);
         var returns = new LeaseReturns(session, leases, KernelCache.NONE, new NothingKept());
         mount.threads.execute(
                 new CommandSender(session, writer, leases, returns, cache, lost::add));

@@ -175,7 +175,7 @@ final class SpareChunksTest {
         int _ = store(50);
         spares.forget(new InodeId(server.next));
         assertNull(spares.take(new InodeId(server.next), true));
-        spares.close();
+        spares.giveBackAll();
         assertEquals(Set.of(), server.unusedChunks);
     }
 

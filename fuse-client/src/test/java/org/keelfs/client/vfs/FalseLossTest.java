@@ -21,6 +21,7 @@ import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.meta.Replies;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.client.namespace.OneMountServer;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.lease.LeaseVerdict;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
@@ -144,7 +145,8 @@ class FalseLossTest {
                         cache,
                         Clock.SYSTEM,
                         true,
-                        OneMount.TIMEOUT_MS);
+                        OneMount.TIMEOUT_MS,
+                        MountRecord.NONE);
         cache.learnNewDirectory(InodeId.ROOT, InodeId.ROOT);
         long position = cache.directory(InodeId.ROOT).nextPosition();
 

@@ -18,6 +18,7 @@ import org.keelfs.client.meta.QuietListener;
 import org.keelfs.client.meta.RestartedServer;
 import org.keelfs.client.meta.TestSession;
 import org.keelfs.client.namespace.NamespaceWriter;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.model.Caller;
 import org.keelfs.rpc.RpcCaller;
 
@@ -54,13 +55,19 @@ final class OneMount implements AutoCloseable {
                 new Vfs(
                         session,
                         leases,
-                        new FileLocks(session, server.threads, 1, TIMEOUT_MS),
+                        new FileLocks(session, server.threads, 1, TIMEOUT_MS, MountRecord.NONE),
                         new NamespaceWriter(
-                                session, leases, cache, Clock.SYSTEM, false, TIMEOUT_MS),
+                                session,
+                                leases,
+                                cache,
+                                Clock.SYSTEM,
+                                false,
+                                TIMEOUT_MS,
+                                MountRecord.NONE),
                         cache,
                         data,
                         Clock.SYSTEM,
-                        new VfsOptions(AtimePolicy.ALL, false, Jobs.none()),
+                        new VfsOptions(AtimePolicy.ALL, false, Jobs.none(), MountRecord.NONE),
                         server.threads,
                         kernel);
     }

@@ -13,6 +13,7 @@ import org.keelfs.client.inode.InodeAccess;
 import org.keelfs.client.inode.Pins;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.client.namespace.OneMountServer;
+import org.keelfs.client.restart.MountRecord;
 import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.Rpcs;
@@ -38,8 +39,9 @@ class PinsTest {
                             cache,
                             Clock.SYSTEM,
                             false,
-                            OneMount.TIMEOUT_MS);
-            var states = new FileStates();
+                            OneMount.TIMEOUT_MS,
+                            MountRecord.NONE);
+            var states = new FileStates(MountRecord.NONE);
             var access = new InodeAccess(mount.leases, states, null);
             new Pins(mount.leases, writer, cache, OneMount.noBytes(), states, access)
                     .unpin(List.of());

@@ -8,12 +8,14 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import org.keelfs.cli.host.ConfigFiles;
+import org.keelfs.cli.host.MountTable;
 import org.keelfs.client.mount.MountConfig;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.metadata.MetadataConfig;
@@ -423,10 +425,36 @@ public final class Cluster implements AutoCloseable {
         }
     }
 
-    /** Kills a part with SIGKILL. Returns when it is gone. */
+    /** Kills a part with SIGKILL. Returns when it is gone. A mount gets no successor. */
     public void kill9(String part) {
+        Optional<ProcessHandle> supervisor = supervisor(part);
+        if (supervisor.isPresent()) {
+            // The supervisor passes SIGTERM on, and the stopped process cannot act on it.
+            signal(part, "STOP");
+            supervisor.get().destroy();
+        }
         signal(part, "KILL");
-        await(Duration.ofSeconds(60), part + " to be gone", () -> pid(part).isEmpty());
+        await(
+                Duration.ofSeconds(60),
+                part + " to be gone",
+                () ->
+                        pid(part).isEmpty()
+                                && supervisor.flatMap(each -> each.info().command()).isEmpty());
+    }
+
+    private Optional<ProcessHandle> supervisor(String part) {
+        return pid(part).stream()
+                .mapToObj(ProcessHandle::of)
+                .flatMap(Optional::stream)
+                .filter(process -> !MountTable.supervisorOr(process).equals(process))
+                .map(MountTable::supervisorOr)
+                .findFirst();
+    }
+
+    /** Replaces the process of a mount, counted from 1, under its applications. */
+    public Shell.Result restartMount(int number) {
+        return script(
+                "keelfs", List.of("mount", "--restart", mount(number).toString()), UP_TIMEOUT);
     }
 
     /**
@@ -587,6 +615,7 @@ public final class Cluster implements AutoCloseable {
     private void endEverything() {
         if (Files.isDirectory(directory.resolve("conf"))) {
             for (String part : parts()) {
+                supervisor(part).ifPresent(ProcessHandle::destroy);
                 pid(part)
                         .ifPresent(
                                 pid ->

@@ -54,6 +54,11 @@ public final class Simulation {
     private final boolean aimed;
 
     private final int restartsPerRound;
+
+    /** Whether mounts replace their processes. */
+    private final boolean restartsMounts;
+
+    private final SplittableRandom mountRestarts;
     private final int preemptionSpacing;
     private final long preemptionNs;
     private final int slowThreadsOneIn;
@@ -77,6 +82,9 @@ public final class Simulation {
         boolean restarts =
                 choices.level() == 1 && choices.isNarrow() && cluster.servers().size() == 1;
         this.restartsPerRound = choices.within("restarts", 0, 100, 0, restarts ? 4 : 0);
+        // A block device is served by a process of its own, which has no successor.
+        this.restartsMounts = choices.flag("mount-restarts", 30) && !applications.usesDevice();
+        this.mountRestarts = choices.random("mount restarts");
         this.preemptionSpacing = choices.number("preemption-spacing", 0, 8, 64, 64);
         this.preemptionNs = choices.number("preemption-us", 100, 2_000, 20_000) * US;
         this.slowThreadsOneIn =
@@ -144,11 +152,13 @@ public final class Simulation {
             }
             VirtualTime.sleep(VirtualTime.between(random, 100 * US, 50 * MS));
             Thread second = Thread.startVirtualThread(this::maybeInjectAnother);
+            Thread third = restartsMounts ? Thread.startVirtualThread(this::restartMount) : second;
             if (!tasksFirst) {
                 administrator.startTasks();
             }
             injectFault();
             second.join();
+            third.join();
             restartRepeatedly();
             applications.awaitBudget(0, Long.MAX_VALUE);
             VirtualTime.sleep(VirtualTime.between(random, MS, 15 * S));
@@ -180,6 +190,18 @@ public final class Simulation {
                 }
             }
         }
+    }
+
+    /** A restart holds back requests after about a second, so the programs must be busy then. */
+    private void restartMount() {
+        VirtualTime.sleep(VirtualTime.between(mountRestarts, MS, 10 * S));
+        Thread.startVirtualThread(
+                () -> {
+                    VirtualTime.sleep(S - VirtualTime.between(mountRestarts, MS, 200 * MS));
+                    applications.allow(3 * CALLS_PER_SLICE);
+                });
+        applications.allow(CALLS_PER_SLICE);
+        faults.restartRandomMount(mountRestarts);
     }
 
     private void maybeInjectAnother() {

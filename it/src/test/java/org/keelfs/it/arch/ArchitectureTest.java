@@ -292,6 +292,7 @@ final class ArchitectureTest {
                     "lease",
                     "lock",
                     "job",
+                    "restart",
                     "namespace");
             check(
                     noClasses()
@@ -352,7 +353,15 @@ final class ArchitectureTest {
                     "lease",
                     "namespace");
             clientPackageUses(
-                    "inode", "api", "kernel", "cache", "data", "meta", "lease", "namespace");
+                    "inode",
+                    "api",
+                    "kernel",
+                    "cache",
+                    "data",
+                    "meta",
+                    "lease",
+                    "namespace",
+                    "restart");
             clientPackageUses("kernel", "api", "cache", "lease");
             clientPackageUses("quota", "api", "inode", "cache", "data", "meta", "namespace");
         }
@@ -362,7 +371,7 @@ final class ArchitectureTest {
          */
         @Test
         void commandsGoThroughTheNamespaceWriter() {
-            clientPackageUses("namespace", "api", "cache", "meta", "lease");
+            clientPackageUses("namespace", "api", "cache", "meta", "lease", "restart");
             check(
                     noClasses()
                             .that()
@@ -404,8 +413,9 @@ final class ArchitectureTest {
 
         @Test
         void cacheAndMetadataCallsStandAloneBelowTheLocks() {
-            clientPackageUses("lock", "api", "meta");
-            clientPackageUses("job", "api");
+            clientPackageUses("lock", "api", "meta", "restart");
+            clientPackageUses("job", "api", "restart");
+            clientPackageUses("restart");
             clientPackageUses("cache");
             clientPackageUses("meta");
         }

@@ -50,7 +50,8 @@ program() {
   await '[ -e ready ]'
 }
 remount3() {
-  kill -9 $(cat $D/pid/mount3.pid) || true; umount -l $D/mnt3 || true
+  local old=$(<$D/pid/mount3.pid)
+  kill -9 $(awk '/^PPid/ {print $2}' /proc/$old/status) $old || true; umount -l $D/mnt3 || true
   $KEELFS mount main $D/mnt3 --config $D/conf/mount3.yaml "$@" >>$D/log/mount3.log 2>&1 & disown
   await 'grep -q " $D/mnt3 " /proc/mounts'
 }

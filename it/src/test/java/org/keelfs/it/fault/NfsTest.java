@@ -196,12 +196,25 @@ final class NfsTest {
     }
 
     @Test
+    void aClientNoticesNoRestartOfTheMount() {
+        run(
+                """
+                start_gateway one $D/mnt2 "$export"; client_mount 4 /mnt/$N 4; client_mount 3 /mnt/$N 3
+                client 'exec 7>/mnt/4/four 8>/mnt/3/three; flock 7; i=0
+                    until [ -e /run/stop ]; do echo $((++i)) >&7; echo $i >&8; sync /mnt/4/four /mnt/3/three; done; echo $i' >count & writer=$!
+                await "[ -s $A/four ]"; for i in 1 2; do $KEELFS mount --restart $D/mnt2; done
+                exits 1 python3 -c "import fcntl; fcntl.lockf(open('$A/four', 'a'), fcntl.LOCK_EX | fcntl.LOCK_NB)"
+                client 'touch /run/stop'; wait $writer; seq $(<count) | cmp - $A/four; cmp $A/three $A/four
+                """);
+    }
+
+    @Test
     void aClientWaitsWhenOnlyTheMountDies() {
         run(
                 """
                 # This mount belongs to the gateway, but needs the network of the cluster.
-                own="umount /mnt; nsenter --net=/dev/fd/9 $KEELFS mount main /mnt --dir $D &
-                    (until [ -e crash ]; do sleep 0.1; done; rm crash; kill -9 \\$!) &
+                own="umount /mnt; nsenter --net=/dev/fd/9 $KEELFS mount main /mnt --dir $D -o restart=false &
+                    (until [ -e crash ]; do sleep 0.1; done; rm crash; kill -9 \\$(</proc/\\$!/task/\\$!/children)) &
                     until [ -e /mnt/$N ]; do sleep 0.1; done"
                 exec 9</proc/self/ns/net; start_gateway one $D/mnt2 "$own; $export"; client_mount 4 /mnt/$N 4
                 client 'cd /mnt/4; exec 7>log; until [ -e /run/stop ]; do echo x >&7; sync log; done' & writer=$!

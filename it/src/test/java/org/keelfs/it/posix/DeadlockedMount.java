@@ -1,8 +1,11 @@
 package org.keelfs.it.posix;
 
+import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Objects;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.ForwardingFileSystem;
 import org.keelfs.fuse.kernel.KernelMount;
@@ -10,11 +13,14 @@ import org.keelfs.fuse.kernel.MountOptions;
 import org.keelfs.it.bench.MemoryFileSystem;
 import org.keelfs.model.InodeId;
 
-/** A mount whose first read never ends, while a notification waits for the page of that read. */
+/**
+ * A mount whose first read never ends, while a notification waits for the page of that read. It
+ * runs under the supervisor, and cannot be restarted.
+ */
 final class DeadlockedMount {
     private DeadlockedMount() {}
 
-    public static void main(String[] args) {
+    public static void main(String[] args) throws IOException {
         var mount = KernelMount.prepare(Path.of(args[0]), MountOptions.of("memory", false));
         mount.start(
                 new ForwardingFileSystem(new MemoryFileSystem(false, 1 << 20, 0)) {
@@ -30,6 +36,9 @@ final class DeadlockedMount {
                         return 0;
                     }
                 });
+        String messages = System.getenv("KEELFS_SUPERVISOR").split(" ", -1)[2];
+        Path abort = Objects.requireNonNull(mount.connection()).abortFile();
+        Files.writeString(Path.of("/proc/self/fd", messages), "abort " + abort + "\0");
         boolean _ = mount.awaitEnd(Duration.ofMinutes(5));
     }
 }

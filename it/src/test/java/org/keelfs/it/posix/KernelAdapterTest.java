@@ -319,7 +319,10 @@ class KernelAdapterTest extends AdapterContract {
         Path where = Files.createTempDirectory("keelfs-mount").toRealPath();
         Process process =
                 MountPrograms.startJava(
-                        Path.of("/dev/null"), DeadlockedMount.class, where.toString());
+                        List.of(System.getProperty("keelfs.root") + "/scripts/mount-supervisor"),
+                        Path.of("/dev/null"),
+                        DeadlockedMount.class,
+                        where.toString());
         try {
             Awaitility.await("mounted")
                     .atMost(Duration.ofMinutes(1))
@@ -328,15 +331,16 @@ class KernelAdapterTest extends AdapterContract {
                     where,
                     """
                     truncate -s 4096 file; cat file &
-                    until grep -qs '(fuse-notify-0) D' /proc/%1$d/task/*/stat; do sleep 0.1; done
-                    kill -9 %1$d
+                    read -r java _ </proc/%1$d/task/%1$d/children || true
+                    until grep -qs '(fuse-notify-0) D' /proc/$java/task/*/stat; do sleep 0.1; done
+                    kill -9 $java
                     if wait $!; then exit 1; fi
                     """
                             .formatted(process.pid()));
             assertTrue(process.waitFor(SOON));
             assertTrue(MountPoint.isDead(where));
         } finally {
-            process.destroyForcibly();
+            process.descendants().forEach(ProcessHandle::destroyForcibly);
             MountPoint.removeDead(where);
             MountPrograms.clean(where);
         }

@@ -42,7 +42,14 @@ public final class MountPrograms {
     /** A Java process with the class path of this one. */
     public static Process startJava(Path output, Class<?> main, String... arguments)
             throws IOException {
-        var command = new ArrayList<String>();
+        return startJava(List.of(), output, main, arguments);
+    }
+
+    /** A Java process with the class path of this one, started by a wrapper command. */
+    public static Process startJava(
+            List<String> wrapper, Path output, Class<?> main, String... arguments)
+            throws IOException {
+        var command = new ArrayList<>(wrapper);
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         command.addAll(
                 List.of(

@@ -123,6 +123,7 @@ public final class MountActivity {
                 .setVersion(last.getVersion())
                 .setNetwork(last.getNetwork())
                 .setConflicts(last.getConflicts())
+                .setRestarts(last.getRestarts())
                 .addAllOperations(rates)
                 .addAllWaits(last.getWaitsList())
                 .setClockAheadMs(clock.aheadMs())

@@ -422,6 +422,9 @@ public interface FuseStructs {
         int INVAL_INODE = 2;
         int INVAL_ENTRY = 3;
 
+        /** Queues the unanswered requests again, with the highest bit of their numbers set. */
+        int RESEND = 7;
+
         /** Drops the unused directory entries of inodes. */
         int PRUNE = 9;
 

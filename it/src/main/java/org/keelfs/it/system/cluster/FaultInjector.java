@@ -250,6 +250,58 @@ public final class FaultInjector {
         return fault;
     }
 
+    /**
+     * Replaces the process of a mount, as {@code keelfs mount --restart} does. This excuses no
+     * error.
+     *
+     * @return why the mount continues with its old process, or an empty string
+     */
+    public String restart(MountHost mount) {
+        try (Injected _ = beginCustom(FaultKind.RESET, mount, () -> {})) {
+            return mount.mounted().restart(Long.MAX_VALUE);
+        }
+    }
+
+    /** Kills the process of a mount, and returns when another one has taken over. */
+    public void crash(MountHost mount) {
+        try (Injected _ = beginCustom(FaultKind.PAUSE, mount, () -> {})) {
+            mount.mounted().replace(Long.MAX_VALUE);
+        }
+    }
+
+    /**
+     * Restarts a random mount, if the faults in progress allow it. At level 2 its process may crash
+     * instead, or one of its processes may crash during the restart.
+     */
+    public void restartRandomMount(SplittableRandom chance) {
+        MountHost mount = cluster.mounts().get(chance.nextInt(cluster.mounts().size()));
+        List<Injected> own = active.stream().filter(each -> each.victims.contains(mount)).toList();
+        if (!mount.isMounted() || own.stream().anyMatch(each -> each.kind.kills())) {
+            return;
+        }
+        if (level < 2 || oneWriter || !own.isEmpty() || chance.nextBoolean()) {
+            boolean isCalm = count == 0 || calmSinceNs() < VirtualTime.now() - 30 * S;
+            int faultsBefore = count;
+            String failure = restart(mount);
+            journal.check(
+                    failure.isEmpty() || !isCalm || count > faultsBefore + 1 || wasFullSince(0),
+                    "a restart fails without a fault",
+                    () -> mount + ": " + failure);
+            return;
+        }
+        try (Injected _ = beginCustom(FaultKind.PAUSE, mount, () -> {})) {
+            if (chance.nextBoolean()) {
+                var _ = mount.mounted().restart(chance.nextLong(S, 1_500 * MS));
+            } else {
+                mount.mounted()
+                        .replace(
+                                chance.nextBoolean()
+                                        ? Long.MAX_VALUE
+                                        : VirtualTime.between(chance, MS, 9 * S));
+            }
+        }
+    }
+
     private void register(Injected fault) {
         journal.add("FAULT " + fault.description);
         active.add(fault);

@@ -2,8 +2,6 @@ package org.keelfs.it.system.cluster;
 
 import static org.keelfs.it.system.host.VirtualTime.S;
 
-import java.lang.reflect.Constructor;
-import java.lang.reflect.Method;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
@@ -15,13 +13,7 @@ import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FsException;
-import org.keelfs.client.activity.Activity;
-import org.keelfs.client.job.Jobs;
-import org.keelfs.client.lease.KernelCache;
-import org.keelfs.client.mount.ClientKind;
 import org.keelfs.client.mount.ClientStack;
-import org.keelfs.client.mount.MountConfig;
-import org.keelfs.config.ConfigFile;
 import org.keelfs.it.system.host.Journal;
 import org.keelfs.it.system.host.VirtualHost;
 import org.keelfs.it.system.host.VirtualProcess;
@@ -50,8 +42,6 @@ public final class MountHost implements ClusterMember {
     /** A mount learns of its suspension with its next renewal, which is due every 2 s. */
     private static final long NOTICE_NS = 3 * S;
 
-    private record Mounted(VirtualProcess daemon, KernelModel kernel, ClientStack stack) {}
-
     private final VirtualHost host;
     private final Path config;
     private final Journal journal;
@@ -62,7 +52,7 @@ public final class MountHost implements ClusterMember {
     private final Map<InodeId, Long> reported = new HashMap<>();
 
     private Consumer<FailedCall> onPageLost = _ -> {};
-    private @Nullable Mounted mounted;
+    private @Nullable MountProcesses mounted;
     private int absences;
     private long returnedNs = -1;
 
@@ -75,7 +65,7 @@ public final class MountHost implements ClusterMember {
         this.user = user;
     }
 
-    private Mounted mounted() {
+    MountProcesses mounted() {
         return Objects.requireNonNull(mounted, "it has never been mounted");
     }
 
@@ -86,19 +76,19 @@ public final class MountHost implements ClusterMember {
 
     @Override
     public VirtualProcess process() {
-        return mounted().daemon;
+        return mounted().process();
     }
 
     public KernelModel kernel() {
-        return mounted().kernel;
+        return mounted().kernel();
     }
 
     public ClientStack stack() {
-        return mounted().stack;
+        return mounted().stack();
     }
 
     public boolean isMounted() {
-        return mounted != null && mounted.daemon.isAlive();
+        return mounted != null && mounted.kernel().connection().isConnected();
     }
 
     /** Sets the listener for failed write-backs of mapped pages. */
@@ -108,36 +98,9 @@ public final class MountHost implements ClusterMember {
 
     /** Mounts the volume, as {@code org.keelfs.client.mount.Mount} does. */
     public void mount() {
-        VirtualProcess daemon = host.startProcess();
-        var connection = new FuseConnection(daemon, journal, random, user);
+        var connection = new FuseConnection(host.name(), journal, random, user);
         var kernel = new KernelModel(connection, failure -> onPageLost.accept(failure));
-        try {
-            ClientStack stack = daemon.call(() -> open(kernel));
-            connection.connect(stack.fileSystem());
-            mounted = new Mounted(daemon, kernel, stack);
-        } catch (CompletionException e) {
-            daemon.kill();
-            throw e;
-        }
-    }
-
-    private ClientStack open(KernelModel kernel) throws ReflectiveOperationException {
-        ClientStack stack =
-                ClientStack.open(
-                        ConfigFile.load(config, MountConfig.class),
-                        ClientKind.DAEMON,
-                        "/mnt",
-                        new Activity(List::of),
-                        kernel,
-                        new Jobs(kernel.processTable(), "/mnt"));
-        Class<?> lostAndFound = Class.forName(ClientStack.class.getPackageName() + ".LostAndFound");
-        Constructor<?> create =
-                lostAndFound.getDeclaredConstructor(ClientStack.class, KernelCache.class);
-        Method start = lostAndFound.getDeclaredMethod("start");
-        create.setAccessible(true);
-        start.setAccessible(true);
-        start.invoke(create.newInstance(stack, kernel));
-        return stack;
+        mounted = new MountProcesses(host, config, journal, random, kernel);
     }
 
     /** Mounts the volume as soon as the servers allow it. */
@@ -158,7 +121,7 @@ public final class MountHost implements ClusterMember {
 
     @Override
     public void kill() {
-        kernel().abort();
+        mounted().abort();
     }
 
     /** Unmounts, and checks that everything has been saved. */

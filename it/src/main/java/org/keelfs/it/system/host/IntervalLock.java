@@ -1,6 +1,7 @@
 package org.keelfs.it.system.host;
 
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 
@@ -61,6 +62,14 @@ public final class IntervalLock {
     public void disable() {
         disabled = true;
         claims.forEach(claim -> LockSupport.unpark(claim.thread));
+    }
+
+    /** Releases the granted and the waiting claims of threads that have been killed. */
+    public void releaseAllOf(Collection<Thread> threads) {
+        claims.stream()
+                .filter(claim -> threads.contains(claim.thread))
+                .toList()
+                .forEach(this::release);
     }
 
     private boolean mustWait(Claim claim) {

@@ -4,6 +4,7 @@ import static org.keelfs.it.system.host.VirtualTime.MS;
 import static org.keelfs.it.system.host.VirtualTime.US;
 
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
@@ -12,6 +13,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -19,7 +21,10 @@ import org.keelfs.client.api.Call;
 import org.keelfs.client.api.Created;
 import org.keelfs.client.api.Entry;
 import org.keelfs.client.api.FileSystem;
+import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.api.Opened;
+import org.keelfs.client.api.RequestGate;
+import org.keelfs.client.api.RequestGate.Pass;
 import org.keelfs.client.api.WouldBlock;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.it.system.host.Journal;
@@ -45,9 +50,27 @@ public final class FuseConnection {
      *
      * @param name such as "write"
      * @param text the request with its process and arguments
+     * @param asker the thread that waits for the reply
      */
     public record Request(
-            int pid, String name, String text, long sinceNs, CompletableFuture<Object> reply) {
+            int pid,
+            InodeId inode,
+            String name,
+            String text,
+            long sinceNs,
+            Thread asker,
+            BiFunction<FileSystem, Call, ?> body,
+            CompletableFuture<Object> reply) {
+        /** Whether it must not run twice, as {@code Dispatch.isChange} decides. */
+        boolean isChange() {
+            if (name.equals("open")) {
+                int flags = Integer.parseInt(text.substring(text.lastIndexOf(' ') + 1));
+                return (flags & OpenFlags.TRUNCATE) != 0;
+            }
+            return !name.matches(
+                    "lookup|get.*|permission|statfs|lseek|opendir|read.*|release.*|flush|f?sync.*|setlkw?");
+        }
+
         /** Whether the request waits for a file lock, which may legitimately take any time. */
         public boolean isLockWait() {
             return name.equals("setlkw");
@@ -57,28 +80,66 @@ public final class FuseConnection {
     /** Bound while a thread serves a request that may wait. */
     private static final ScopedValue<Request> CURRENT = ScopedValue.newInstance();
 
-    private final VirtualProcess daemon;
+    private record Server(VirtualProcess daemon, FileSystem files, RequestGate gate) {}
+
+    private final String host;
     private final Journal journal;
     private final SplittableRandom random;
     private final Caller caller;
     private final List<Request> pending = new ArrayList<>();
-    private @Nullable FileSystem files;
+
+    /** The pending requests that a daemon had read when it died. */
+    private final List<Request> orphaned = new ArrayList<>();
+
+    /** The pending requests whose process has been killed. */
+    private final List<Request> killed = new ArrayList<>();
+
+    /** Null between two daemons. */
+    private @Nullable Server server;
+
+    private boolean isAborted;
     private int killsOneIn;
 
     /**
      * @param caller the user of all processes on this mount
      */
-    public FuseConnection(
-            VirtualProcess daemon, Journal journal, SplittableRandom random, Caller caller) {
-        this.daemon = daemon;
+    public FuseConnection(String host, Journal journal, SplittableRandom random, Caller caller) {
+        this.host = host;
         this.journal = journal;
         this.random = random;
         this.caller = caller;
     }
 
-    /** Starts to send requests to this file system. */
-    public void connect(FileSystem mounted) {
-        files = mounted;
+    /**
+     * Starts to send requests to a daemon, beginning with those that have no reply yet.
+     *
+     * @param afterCrash whether the previous daemon may have carried out some of them
+     */
+    public void connect(
+            VirtualProcess daemon, FileSystem files, RequestGate gate, boolean afterCrash) {
+        server = new Server(daemon, files, gate);
+        for (Request request : List.copyOf(pending)) {
+            if (afterCrash && orphaned.contains(request) && request.isChange()) {
+                request.reply.completeExceptionally(
+                        new FsException(Errno.EIO, "in progress during the crash"));
+            } else if (!request.reply.isDone()) {
+                send(request);
+            }
+        }
+        orphaned.clear();
+    }
+
+    /**
+     * Keeps all requests for the next daemon.
+     *
+     * @param deadThreads those of the daemon that were in the kernel, and may have sent requests
+     */
+    void onDaemonDied(Collection<Thread> deadThreads) {
+        pending.removeIf(request -> deadThreads.contains(request.asker));
+        if (server != null) {
+            orphaned.addAll(pending);
+        }
+        server = null;
     }
 
     /**
@@ -109,7 +170,7 @@ public final class FuseConnection {
     }
 
     /** Counts a request by the shared mode, if any, in which the mount holds its inode's lease. */
-    private void countSharedMode(InodeId inode) {
+    private void countSharedMode(VirtualProcess daemon, InodeId inode) {
         if (daemon.newest(Leases.class) instanceof Leases leases) {
             JdkHooks.unscheduledDepth++;
             try {
@@ -121,12 +182,12 @@ public final class FuseConnection {
     }
 
     public boolean isConnected() {
-        return daemon.isAlive();
+        return !isAborted;
     }
 
-    /** Kills the daemon. All requests then fail with ENOTCONN. */
+    /** Makes all requests fail with ENOTCONN. */
     void abort() {
-        daemon.kill();
+        isAborted = true;
         for (Request request : pending) {
             request.reply.completeExceptionally(new FsException(Errno.ENOTCONN));
         }
@@ -141,16 +202,24 @@ public final class FuseConnection {
     @SuppressWarnings("unchecked") // The reply is the body's result.
     <T> T ask(int pid, InodeId inode, String what, BiFunction<FileSystem, Call, T> body) {
         String name = what.split(" ", 2)[0];
-        if (!daemon.isAlive()) {
+        if (isAborted) {
             throw new FailedCall(Errno.ENOTCONN, name, inode, "the daemon is dead");
         }
         String text =
                 "%s p%d %s %s%s"
-                        .formatted(
-                                daemon, pid % 100_000, name, inode, what.substring(name.length()));
-        var request = new Request(pid, name, text, VirtualTime.now(), new CompletableFuture<>());
+                        .formatted(host, pid % 100_000, name, inode, what.substring(name.length()));
+        var request =
+                new Request(
+                        pid,
+                        inode,
+                        name,
+                        text,
+                        VirtualTime.now(),
+                        Thread.currentThread(),
+                        body,
+                        new CompletableFuture<>());
         pending.add(request);
-        daemon.spawn(text, () -> serve(request, pid, inode, body));
+        send(request);
         try {
             Object result = request.reply.join();
             onReply(request, describe(result));
@@ -162,25 +231,58 @@ public final class FuseConnection {
         }
     }
 
-    private void serve(
-            Request request, int pid, InodeId inode, BiFunction<FileSystem, Call, ?> body) {
-        FileSystem mounted = Objects.requireNonNull(files);
-        var waiting = new Call(caller, pid, 0, true);
-        countSharedMode(inode);
-        try {
-            Object result;
-            try {
-                result = body.apply(mounted, new Call(caller, pid, 0, false));
-            } catch (WouldBlock _) {
-                maybeKill(request);
-                result =
-                        ScopedValue.where(Call.EARLY_ANSWER, errno -> refuse(request, errno))
-                                .where(CURRENT, request)
-                                .call(() -> body.apply(mounted, waiting));
+    private void send(Request request) {
+        if (server instanceof Server to) {
+            to.daemon.spawn(request.text, () -> serve(to, request));
+        }
+    }
+
+    private void serve(Server to, Request request) {
+        countSharedMode(to.daemon, request.inode);
+        try (Pass pass = to.gate.tryEnter()) {
+            if (pass != null) {
+                answer(
+                        to,
+                        request,
+                        () ->
+                                request.body.apply(
+                                        to.files, new Call(caller, request.pid, 0, false)));
+                return;
             }
+        } catch (WouldBlock _) {
+            // Like a request that the gate holds back, it continues below.
+        }
+        maybeKill(request);
+        try (Pass pass = to.gate.enter()) {
+            answer(
+                    to,
+                    request,
+                    () ->
+                            ScopedValue.where(Call.EARLY_ANSWER, errno -> refuse(request, errno))
+                                    .where(CURRENT, request)
+                                    .call(() -> runWaiting(to, request, pass)));
+        }
+    }
+
+    private Object runWaiting(Server to, Request request, Pass pass) {
+        var waiting = new Call(caller, request.pid, 0, true);
+        if (!request.isLockWait()) {
+            return request.body.apply(to.files, waiting);
+        }
+        var result = new ArrayList<Object>();
+        pass.runLockWait(
+                () -> result.add(request.body.apply(to.files, waiting)),
+                () -> killed.contains(request));
+        return result.getFirst();
+    }
+
+    private void answer(Server to, Request request, Supplier<Object> call) {
+        try {
+            Object result = call.get();
             if (!request.reply.complete(result)) {
                 boolean _ = Thread.interrupted();
-                releaseUnwanted(mounted, waiting, inode, result);
+                releaseUnwanted(
+                        to.files, new Call(caller, request.pid, 0, true), request.inode, result);
             }
         } catch (FsException e) {
             request.reply.completeExceptionally(e);
@@ -217,12 +319,13 @@ public final class FuseConnection {
     }
 
     private void killAfter(Request request, long delayNs) {
-        Thread server = Thread.currentThread();
+        Thread serving = Thread.currentThread();
         Runnable kill =
                 () -> {
                     if (killsOneIn > 0 && !request.reply.isDone()) {
                         journal.add("SIGKILL " + request.text);
-                        server.interrupt();
+                        killed.add(request);
+                        serving.interrupt();
                     }
                 };
         var _ = SeededScheduler.active().startLater(kill, delayNs);
@@ -230,6 +333,7 @@ public final class FuseConnection {
 
     private void onReply(Request request, String result) {
         pending.remove(request);
+        killed.remove(request);
         long tookNs = VirtualTime.now() - request.sinceNs;
         journal.onCall(request.isLockWait() ? 0 : tookNs);
         journal.add(request.text + " -> " + result + " (" + tookNs / US + " us)");

@@ -3,6 +3,7 @@ package org.keelfs.it.system.kernel;
 import static org.keelfs.it.system.host.VirtualTime.US;
 
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
@@ -52,6 +53,9 @@ public final class KernelModel implements KernelCache {
     private final Map<InodeId, CachedInode> inodes = new HashMap<>();
     private final Consumer<FailedCall> onPageLost;
 
+    /** The threads of the daemon that are inside an invalidation. */
+    private final List<Thread> notifying = new ArrayList<>();
+
     /**
      * @param onPageLost gets the error of a dirty page's write-back, which no process waits for
      */
@@ -68,7 +72,19 @@ public final class KernelModel implements KernelCache {
         return processes;
     }
 
-    /** Kills the daemon. The locks that its invalidations hold must not block anybody. */
+    /** Ends the invalidations of a daemon that has died, and keeps its requests for the next. */
+    public void onDaemonDied() {
+        connection.onDaemonDied(notifying);
+        for (CachedInode inode : inodes.values()) {
+            List.of(inode.lock, inode.pages, inode.writeBack)
+                    .forEach(lock -> lock.releaseAllOf(notifying));
+        }
+        notifying.clear();
+    }
+
+    /**
+     * Ends the connection. The locks that the daemon's invalidations hold must not block anybody.
+     */
     public void abort() {
         connection.abort();
         for (CachedInode inode : inodes.values()) {
@@ -145,7 +161,8 @@ public final class KernelModel implements KernelCache {
     public boolean invalidateData(InodeId inode, long offset, long length) {
         SeededScheduler.active().stall(30 * US);
         long end = length == 0 ? Long.MAX_VALUE : offset + length;
-        try (Held _ = lockPages(inode, offset, end)) {
+        try (Held _ = beginNotification();
+                Held _ = lockPages(inode, offset, end)) {
             for (long page :
                     List.copyOf(dirtyPages(inode).subMap(offset & -PAGE_BYTES, end).keySet())) {
                 writeLockedPage(inode, page);
@@ -156,7 +173,14 @@ public final class KernelModel implements KernelCache {
 
     @Override
     public void expireNames(InodeId directory, Collection<Name> names) {
-        lockInode(directory, true).close();
+        try (Held _ = beginNotification()) {
+            lockInode(directory, true).close();
+        }
+    }
+
+    private Held beginNotification() {
+        notifying.add(Thread.currentThread());
+        return () -> notifying.remove(Thread.currentThread());
     }
 
     @Override

@@ -121,7 +121,7 @@ public final class Applications {
         return errors;
     }
 
-    boolean usesDevice() {
+    public boolean usesDevice() {
         return operations.contains(Operation.DEVICE);
     }
 

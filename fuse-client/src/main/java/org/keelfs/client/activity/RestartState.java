@@ -1,0 +1,22 @@
+package org.keelfs.client.activity;
+
+/**
+ * The reply to {@link MountInspector#RESTART} and {@link MountInspector#RESTART_STATE}, as JSON. A
+ * command reads it from processes of the previous and the next release too.
+ *
+ * @param pid the process that serves the mount
+ * @param version the release of that process
+ * @param restarts the number of planned restarts of the mount so far
+ * @param crashes the number of times that a process has taken over after a crash
+ * @param step what a restart in progress is doing; empty if none is in progress
+ * @param failure why the latest restart of this process has failed; empty if it has not
+ * @param pausedMs how long applications waited when this process took over
+ */
+public record RestartState(
+        long pid,
+        String version,
+        int restarts,
+        int crashes,
+        String step,
+        String failure,
+        long pausedMs) {}

@@ -1,0 +1,28 @@
+package org.keelfs.client.mount;
+
+import java.util.List;
+import org.keelfs.client.activity.Activity;
+import org.keelfs.client.job.Jobs;
+import org.keelfs.client.lease.KernelCache;
+import org.keelfs.client.restart.MountRecord;
+
+/**
+ * What a {@link ClientStack} gets from the kernel adapter above it.
+ *
+ * @param activity counts the operations of applications
+ * @param kernel the kernel's caches
+ * @param jobs the jobs of the processes that use the adapter
+ * @param record keeps what a successor of this process needs to know
+ * @param isSuccessor whether the client is going to take over an existing mount. It then starts
+ *     with a trial session that proves its settings and keys, and that {@link SessionTakeover}
+ *     replaces.
+ */
+public record AdapterParts(
+        Activity activity, KernelCache kernel, Jobs jobs, MountRecord record, boolean isSuccessor) {
+
+    /** For a client that serves no kernel. */
+    static AdapterParts none() {
+        return new AdapterParts(
+                new Activity(List::of), KernelCache.NONE, Jobs.none(), MountRecord.NONE, false);
+    }
+}

@@ -1,0 +1,246 @@
+package org.keelfs.client.mount;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Poll;
+import org.keelfs.base.Release;
+import org.keelfs.client.api.FileSystem;
+import org.keelfs.client.meta.ServerReplies;
+import org.keelfs.client.restart.Fact;
+import org.keelfs.client.restart.MountRecord;
+import org.keelfs.fuse.kernel.KernelMount;
+import org.keelfs.fuse.kernel.MountException;
+import org.keelfs.model.InodeId;
+import org.keelfs.process.DaemonProcess;
+import org.keelfs.wire.proto.RestartProto.MountHead;
+import org.keelfs.wire.proto.RestartProto.ReleasedSession;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Starts a process that takes over an existing mount, after a planned restart or a crash
+ * (docs/design/restart.md). It never unmounts the file system because of a failure of its own: the
+ * previous process is either still running, or the supervisor tries again.
+ */
+public final class Successor {
+    private static final Logger LOG = LoggerFactory.getLogger(Successor.class);
+
+    /** Applications are waiting when the previous process ends, so look often. */
+    private static final Duration PREDECESSOR_POLL = Duration.ofMillis(2);
+
+    private static final Duration CONNECTION_POLL = Duration.ofMillis(200);
+    private static final Duration RETRY = Duration.ofSeconds(1);
+
+    /** A signal lets a takeover finish for this long, so that the mount can end cleanly. */
+    private static final Duration TAKEOVER_MAX = Duration.ofSeconds(15);
+
+    private final MountConfig config;
+    private final Supervisor supervisor;
+    private final MountHead head;
+    private final KernelMount adapter;
+    private final MountRecord record;
+    private final CompletableFuture<Mount> serving = new CompletableFuture<>();
+    private volatile @Nullable Mount opened;
+
+    private enum Phase {
+        PREPARING,
+        AFTER_CRASH,
+        AFTER_RESTART,
+        CANCELLED
+    }
+
+    private final AtomicReference<Phase> phase = new AtomicReference<>(Phase.PREPARING);
+
+    private Successor(MountConfig config, Supervisor supervisor, MountHead head) {
+        this.config = config;
+        this.supervisor = supervisor;
+        this.head = head;
+        this.record = supervisor.record();
+        this.adapter =
+                KernelMount.inherit(
+                        Path.of(head.getMountPoint()),
+                        config.mountOptions(),
+                        MountHeads.connection(head),
+                        supervisor.devices());
+    }
+
+    /**
+     * Takes the mount over, and serves it until it ends. Returns the exit code.
+     *
+     * @param head as {@link Supervisor#readHead} returns it
+     * @throws FsException if this process cannot serve the mount
+     */
+    public static int run(MountConfig config, Supervisor supervisor, MountHead head)
+            throws IOException {
+        MountHeads.requireKnownFormat(head);
+        Mount.startDaemon(config);
+        DaemonProcess.onHangUp(() -> {}); // By default, SIGHUP would end the mount.
+        return new Successor(config, supervisor, head).takeOver().serve();
+    }
+
+    private Mount takeOver() throws IOException {
+        Runtime.getRuntime().addShutdownHook(new Thread(this::onSignal, "keelfs-stop"));
+
+        boolean isStandby = supervisor.purpose() == Supervisor.Purpose.STANDBY;
+        if (isStandby) {
+            MountHeads.requireSameSettings(head, config);
+            opened = open();
+            // Also proves that this release understands the record.
+            var _ = record.peek();
+            // Loads the code that the takeover needs first, while applications still run.
+            FsException.require(adapter.isConnected(), Errno.ENOTCONN, "the mount has ended");
+            supervisor.onStandbyReady();
+        }
+        long diedNs = awaitPredecessor();
+        ReleasedSession released = supervisor.readHandover().orElse(null);
+        if (!phase.compareAndSet(
+                Phase.PREPARING, released == null ? Phase.AFTER_CRASH : Phase.AFTER_RESTART)) {
+            throw new FsException(Errno.EINTR, "the restart was cancelled");
+        }
+        supervisor.onRunning();
+        if (isStandby) {
+            supervisor.addToHead(MountHeads.configuration(config));
+        }
+        adapter.takeBackRequests(released == null);
+        Thread.ofPlatform().daemon().name("keelfs-takeover").start(this::exitIfUnneeded);
+        try {
+            Mount mount = opened instanceof Mount ready ? ready : openPatiently();
+            if (released == null) {
+                afterCrash(mount, diedNs);
+            } else {
+                afterRestart(mount, released);
+            }
+            serving.complete(mount);
+            return mount;
+        } catch (IOException | RuntimeException e) {
+            serving.completeExceptionally(e);
+            throw e;
+        }
+    }
+
+    private Mount open() {
+        var mount =
+                new Mount(config, Path.of(head.getMountPoint()), adapter, supervisor, record, true);
+        if (mount.stack().volumeId() != head.getVolume()) {
+            mount.stack().abandon();
+            throw new FsException(
+                    Errno.ENODEV,
+                    "the volume '" + config.volume() + "' is not the one that was mounted");
+        }
+        return mount;
+    }
+
+    /** Applications wait for unreachable servers, as they would without the crash. */
+    private Mount openPatiently() {
+        while (true) {
+            try {
+                Mount mount = open();
+                opened = mount;
+                return mount;
+            } catch (FsException e) {
+                if (!ServerReplies.isOutage(e)) {
+                    throw e;
+                }
+                LOG.warn("Waiting for the metadata server: {}", e.getMessage());
+                Poll.pause(RETRY);
+            }
+        }
+    }
+
+    /** Returns the time at which the previous process had certainly ended. */
+    private long awaitPredecessor() throws IOException {
+        long predecessor = SessionTakeover.latest(record.peek()).pid();
+        while (supervisor.isServedBy(predecessor)) {
+            Poll.pause(PREDECESSOR_POLL);
+        }
+        // Without the supervisor, a running predecessor would look as if it had ended.
+        FsException.require(supervisor.isAlive(), Errno.EIO, "the supervisor was killed");
+        return System.nanoTime();
+    }
+
+    private void afterRestart(Mount mount, ReleasedSession released) throws IOException {
+        long pid = ProcessHandle.current().pid();
+        mount.stack().takeover().afterRestart(pid, released, supervisor::discardHandover);
+        Duration paused = start(mount, released.getPausedNs());
+        LOG.info(
+                "Process {} (version {}) has taken over the mount at {}; applications waited {} ms",
+                pid,
+                Release.VERSION,
+                head.getMountPoint(),
+                paused.toMillis());
+    }
+
+    private void afterCrash(Mount mount, long diedNs) throws IOException {
+        long pid = ProcessHandle.current().pid();
+        FileSystem files = mount.stack().fileSystem();
+        mount.stack()
+                .takeover()
+                .afterCrash(
+                        pid,
+                        Duration.ofNanos(System.nanoTime() - diedNs),
+                        damaged -> mount.reportInBackground(new CrashReport(files, damaged)));
+        Duration _ = start(mount, diedNs);
+        LOG.warn(
+                "Process {} has taken over the mount at {} after a crash",
+                pid,
+                head.getMountPoint());
+    }
+
+    private Duration start(Mount mount, long pausedNs) throws IOException {
+        boolean isExported = record.peek().of(Fact.Exported.class).findAny().isPresent();
+        return mount.startAgain(new InodeId(head.getTop()), isExported, pausedNs);
+    }
+
+    /** Keeps this process from waiting for the servers for ever after the mount has ended. */
+    private void exitIfUnneeded() {
+        while (!serving.isDone() && adapter.isConnected()) {
+            Poll.pause(CONNECTION_POLL);
+        }
+        if (awaitTakeover() == null && !serving.isDone()) {
+            giveUp();
+        }
+    }
+
+    /** Returns null if the takeover fails or takes too long. */
+    private @Nullable Mount awaitTakeover() {
+        return serving.copy()
+                .orTimeout(TAKEOVER_MAX.toNanos(), TimeUnit.NANOSECONDS)
+                .exceptionally(_ -> null)
+                .join();
+    }
+
+    /** Ends the mount without a takeover, and reports what its previous process has not saved. */
+    private void giveUp() {
+        int code = Mount.UNSAVED;
+        try {
+            List<String> unsaved =
+                    SessionTakeover.unsaved(record.peek()).stream().map(InodeId::toString).toList();
+            code = unsaved.isEmpty() ? Mount.CLEAN : Mount.report(unsaved, config.stateDir());
+            supervisor.onEnding();
+            adapter.detachInherited();
+        } catch (IOException | MountException e) {
+            LOG.error("The mount cannot end cleanly: {}", e.getMessage());
+        }
+        Runtime.getRuntime().halt(code);
+    }
+
+    private void onSignal() {
+        if (phase.compareAndSet(Phase.PREPARING, Phase.CANCELLED)) {
+            if (opened instanceof Mount standby) {
+                standby.stack().abandon();
+            }
+        } else if (awaitTakeover() instanceof Mount mount) {
+            mount.stop();
+        } else if (!serving.isDone()) {
+            giveUp();
+        }
+    }
+}

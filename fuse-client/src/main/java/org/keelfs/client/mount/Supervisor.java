@@ -1,0 +1,265 @@
+package org.keelfs.client.mount;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.RandomAccessFile;
+import java.io.UncheckedIOException;
+import java.nio.ByteOrder;
+import java.nio.LongBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.keelfs.client.activity.Processes;
+import org.keelfs.client.restart.MountRecord;
+import org.keelfs.fuse.kernel.KernelMount;
+import org.keelfs.process.DaemonProcess;
+import org.keelfs.wire.proto.RestartProto.MountHead;
+import org.keelfs.wire.proto.RestartProto.ReleasedSession;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The mount's side of the protocol with its parent process, scripts/mount-supervisor. The
+ * supervisor outlives the processes of a mount, and keeps their descriptors of /dev/fuse and a few
+ * unlinked files open (docs/design/restart.md). An upgrade does not replace a running supervisor,
+ * so the next release must still speak this protocol. Thread-safe.
+ */
+public final class Supervisor {
+    private static final Logger LOG = LoggerFactory.getLogger(Supervisor.class);
+
+    /**
+     * "PURPOSE PID MESSAGES HEAD RECORD HANDOVER OUTPUT LOG DEVICE...", with descriptor numbers.
+     */
+    private static final String VARIABLE = "KEELFS_SUPERVISOR";
+
+    private static final int FIRST_DEVICE = 7;
+
+    /** Why the supervisor has started this process. */
+    public enum Purpose {
+        /** To mount the file system. */
+        FIRST,
+
+        /** To prepare for a planned restart while another process serves the mount. */
+        STANDBY,
+
+        /** To take over from a process that has ended. */
+        SUCCESSOR
+    }
+
+    private final Purpose purpose;
+    private final long pid;
+    private final Path messages;
+    private final Path head;
+    private final Path record;
+    private final Path handover;
+    private final Path output;
+    private final int log;
+    private final List<Integer> devices;
+
+    private Supervisor(Purpose purpose, List<Integer> numbers) {
+        this.purpose = purpose;
+        this.pid = numbers.get(0);
+        this.messages = file(numbers.get(1));
+        this.head = file(numbers.get(2));
+        this.record = file(numbers.get(3));
+        this.handover = file(numbers.get(4));
+        this.output = file(numbers.get(5));
+        this.log = numbers.get(6);
+        this.devices = numbers.subList(FIRST_DEVICE, numbers.size());
+    }
+
+    private static Path file(int descriptor) {
+        return Path.of("/proc/self/fd/" + descriptor);
+    }
+
+    /** Returns the supervisor that has started this process, if there is one. */
+    public static Optional<Supervisor> ofThisProcess() {
+        List<String> words = List.of(System.getenv().getOrDefault(VARIABLE, "").split(" ", -1));
+        if (words.size() <= FIRST_DEVICE + 1) {
+            return Optional.empty();
+        }
+        return Optional.of(
+                new Supervisor(
+                        Purpose.valueOf(words.getFirst().toUpperCase(Locale.ROOT)),
+                        words.stream().skip(1).map(Integer::valueOf).toList()));
+    }
+
+    public Purpose purpose() {
+        return purpose;
+    }
+
+    /** The descriptors of /dev/fuse that this process shares with the supervisor. */
+    List<Integer> devices() {
+        return devices;
+    }
+
+    /** False if the supervisor was killed. */
+    boolean isAlive() {
+        return parentOf(ProcessHandle.current().pid()) == pid;
+    }
+
+    /** Returns 0 if the process is gone. */
+    private static long parentOf(long process) {
+        try {
+            return Long.parseLong(Processes.status((int) process).getOrDefault("PPid", "0"));
+        } catch (IOException _) {
+            return 0;
+        }
+    }
+
+    /**
+     * Whether another child of the supervisor can still read requests. A killed process lingers
+     * while one of its notifications waits in the kernel, possibly for this process.
+     */
+    boolean isServedBy(long process) {
+        if (parentOf(process) != pid) {
+            return false;
+        }
+        try (Stream<Path> threads = Files.list(Path.of("/proc/" + process + "/task"))) {
+            return !Processes.status((int) process).getOrDefault("State", "").startsWith("Z")
+                    || threads.map(thread -> Integer.parseInt(thread.getFileName().toString()))
+                            .map(Processes::program)
+                            .anyMatch(name -> name.startsWith(KernelMount.READER_NAME));
+        } catch (IOException | UncheckedIOException _) {
+            return parentOf(process) == pid;
+        }
+    }
+
+    // ---- messages ----
+
+    /**
+     * Reports that the file system is mounted. If this process dies from now on, the supervisor
+     * either starts another one or aborts the connection.
+     *
+     * @param abortFile the connection's file in fusectl
+     */
+    void onMounted(Path mountPoint, Path abortFile, boolean isRestartable) {
+        tell("mounted " + mountPoint);
+        tell("abort " + abortFile);
+        if (isRestartable) {
+            tell("restartable");
+        }
+    }
+
+    /** Reports that this successor has begun its takeover. Otherwise the supervisor kills it. */
+    void onRunning() {
+        tell("running " + ProcessHandle.current().pid());
+    }
+
+    /** Reports that this process is ending the mount, so that it needs no successor. */
+    void onEnding() {
+        tell("ending");
+    }
+
+    /** Asks for a standby process. Its output will begin with the token. */
+    void startStandby(String token) {
+        tell("start " + token);
+    }
+
+    /** Asks the supervisor to end the standby process. */
+    void cancelStandby() {
+        tell("cancel");
+    }
+
+    private void tell(String message) {
+        try {
+            Files.writeString(messages, message + "\0", StandardOpenOption.WRITE);
+        } catch (IOException e) {
+            LOG.error("The supervisor of this mount cannot be reached: {}", e.toString());
+        }
+    }
+
+    /** What the standby process has printed, or nothing if it has yet to be started. */
+    List<String> standbyOutput(String token) throws IOException {
+        List<String> lines =
+                new String(Files.readAllBytes(output), StandardCharsets.UTF_8).lines().toList();
+        return lines.indexOf(token) == 0 ? lines.subList(1, lines.size()) : List.of();
+    }
+
+    /**
+     * Reports that this standby process can take over. From now on it writes to the mount's log.
+     */
+    void onStandbyReady() throws IOException {
+        DaemonProcess.redirectOutput(log);
+        Files.writeString(
+                output,
+                "\nready " + ProcessHandle.current().pid() + "\n",
+                StandardOpenOption.APPEND);
+    }
+
+    // ---- files ----
+
+    /** Reads what the processes of the mount have passed to {@link #addToHead}. */
+    public MountHead readHead() throws IOException {
+        return MountHead.parseFrom(Files.readAllBytes(head));
+    }
+
+    void addToHead(MountHead value) throws IOException {
+        Files.write(head, value.toByteArray(), StandardOpenOption.APPEND);
+    }
+
+    /** The record that all processes of this mount share. */
+    MountRecord record() {
+        return new MountRecord(this::mapRecord);
+    }
+
+    private LongBuffer mapRecord(int wordsMin) throws IOException {
+        // An interrupt of an application's request must not close the channel.
+        boolean wasInterrupted = Thread.interrupted();
+        try (var file = new RandomAccessFile(record.toFile(), "rw")) {
+            // Write the zeros, because a page fault on a full tmpfs would raise SIGBUS.
+            long size = file.length();
+            if (size < (long) wordsMin * Long.BYTES) {
+                file.seek(size);
+                file.write(new byte[Math.toIntExact((long) wordsMin * Long.BYTES - size)]);
+            }
+            return file.getChannel()
+                    .map(FileChannel.MapMode.READ_WRITE, 0, file.length())
+                    .order(ByteOrder.nativeOrder())
+                    .asLongBuffer();
+        } finally {
+            if (wasInterrupted) {
+                Thread.currentThread().interrupt();
+            }
+        }
+    }
+
+    /**
+     * Leaves the session to the next process, and ends this one.
+     *
+     * @throws IOException if the session cannot be written; no other process will then take it
+     */
+    void handOverAndExit(ReleasedSession released) throws IOException {
+        var bytes = new ByteArrayOutputStream();
+        released.writeDelimitedTo(bytes);
+        Files.write(handover, bytes.toByteArray());
+        tell("released");
+        Runtime.getRuntime().halt(0);
+    }
+
+    /** The session that the previous process has left, unless it has crashed. */
+    Optional<ReleasedSession> readHandover() throws IOException {
+        try (InputStream in = new ByteArrayInputStream(Files.readAllBytes(handover))) {
+            return Optional.ofNullable(ReleasedSession.parseDelimitedFrom(in));
+        } catch (InvalidProtocolBufferException _) {
+            return Optional.empty(); // The process did not finish writing it.
+        }
+    }
+
+    void discardHandover() {
+        try {
+            Files.write(handover, new byte[0]);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+}
