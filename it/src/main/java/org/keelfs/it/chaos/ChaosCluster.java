@@ -149,6 +149,10 @@ final class ChaosCluster {
         awaitNodes();
     }
 
+    void restartMount(int number) {
+        note(cluster.restartMount(number).orThrow().strip());
+    }
+
     /** Kills the leading metadata server and starts it, and waits until all members are back. */
     void restartMetadataServer() {
         String leader = leader();

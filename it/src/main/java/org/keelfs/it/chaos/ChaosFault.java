@@ -176,6 +176,17 @@ enum ChaosFault {
                     Duration.ofSeconds(5 + choice.random().nextInt(26)));
         }
     },
+    RESTART("a mount replaces its process, and the other one does so while a node is down") {
+        @Override
+        void inject(ChaosCluster cluster, Choice choice) {
+            int first = 1 + choice.random().nextInt(ChaosCluster.MOUNTS);
+            cluster.restartMount(first);
+            cluster.note(choice.node() + " is killed");
+            cluster.kill(List.of(choice.node()));
+            cluster.restartMount(1 + first % ChaosCluster.MOUNTS);
+            cluster.start(List.of(choice.node()));
+        }
+    },
     UNPLUG("all mounts are cut off for up to 70 s, and miss a failover") {
         @Override
         void inject(ChaosCluster cluster, Choice choice) {

@@ -75,6 +75,10 @@ final class PackageTest {
             umount /data
             systemctl start keelfs-mount@srv.service
             findmnt --types fuse.keelfs /srv
+            systemctl reload keelfs-mount@srv
+            kill -9 $(pgrep -f 'java.* mount main /srv')
+            ls /srv
+            systemctl show --property NRestarts keelfs-mount@srv | grep =0
             # systemd replaces a killed mount, also while a program has a file of it open.
             echo kept | dd of=/srv/kept conv=fsync
             exec 3</srv/kept
@@ -117,7 +121,7 @@ final class PackageTest {
             cmp /etc/os-release /data/release
             until_copied /large cut-short & copy=$!
             sleep 1
-            # The mount dies in the middle of a copy. Mounted again, it is exported again.
+            # The mount dies with its supervisor in the middle of a copy. Mounted again, it is exported again.
             kill -9 $(pgrep -f 'mount main /data')
             mount /data
             test "$(grep -c ' /data ' /proc/mounts)" = 1
@@ -209,7 +213,9 @@ final class PackageTest {
             (set +x; cd /data && while [ ! -e /stop ]; do echo line >>log; sleep 0.02; done; wc -l <log >/lines) &
             writer=$!
             sleep 1
-            dpkg -i /keelfs.deb
+            dpkg -i /keelfs.deb | tee /installed
+            grep '^restarted /data: ' /installed
+            grep -q 'aot/mount.aot$' /proc/$(pgrep -f 'java.* mount main /data')/maps
             keelfs status --wait-nodes 3 --heard --timeout 60
             grep -q 'aot/metadata-server.aot$' /proc/$(systemctl show --value --property MainPID keelfs-metadata)/maps
             ls -lR /data >/dev/null

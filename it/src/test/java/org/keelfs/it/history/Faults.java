@@ -44,7 +44,7 @@ final class Faults {
 
     /** One after the other, each kind about as often, until the programs have ended. */
     void untilTheEnd() throws InterruptedException {
-        int kinds = 7;
+        int kinds = 8;
         int first = random.nextInt(kinds);
         for (int i = 0; !run.isOver(); i++) {
             one((first + i * 3) % kinds);
@@ -60,6 +60,7 @@ final class Faults {
             case 3 -> kill("metadata1");
             case 4 -> pause("metadata1", 1_000);
             case 5 -> kill("node" + any(3));
+            case 6 -> LOG.info("{}", cluster.restartMount(any(mounts)).orThrow().strip());
             default -> pause("node" + any(3), 2_000);
         }
     }

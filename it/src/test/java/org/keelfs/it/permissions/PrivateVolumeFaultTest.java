@@ -80,6 +80,21 @@ final class PrivateVolumeFaultTest {
     }
 
     @Test
+    void aMountIsRestartedAfterANewKeyAndRecoversFromACrash() {
+        try (var devices = start(1)) {
+            share(devices);
+            devices.run(
+                    """
+        start alice diary; supervisor=$!; exec 7>>alice.mnt/file
+        on alice volume rekey diary; echo one >&7; keelfs mount --restart alice.mnt
+        echo two >&7; sync alice.mnt/file; kill -9 $(</proc/$supervisor/task/$supervisor/children)
+        echo three >&7; exec 7>&-; sync alice.mnt/file
+        same 'before one two three' "$(on bob get /file - | xargs)"
+        """);
+        }
+    }
+
+    @Test
     void aRestoreDoesNotUndoARevocationAndLosesNoKey() throws IOException {
         try (var devices = start(1)) {
             share(devices);

@@ -138,7 +138,8 @@ final class UsersTest {
                 """
     keelfs mount main mnt >mount.log 2>&1 </dev/null & echo $! > pid
     until [ -e mnt/alice ]; do kill -0 $! || { cat mount.log; exit 1; }; sleep 0.2; done
-    echo more >> mnt/alice/file; sync mnt/alice/file; cat mnt/alice/file
+    exec 7>>mnt/alice/file; keelfs mount --restart mnt >&2
+    echo more >&7; exec 7>&-; sync mnt/alice/file; cat mnt/alice/file
     """;
         assertEquals("hello\nmore\n", asAlice(cluster, script).orThrow());
         assertTrue(cluster.admin("user", "disable", "alice").errors().contains("1 session has"));

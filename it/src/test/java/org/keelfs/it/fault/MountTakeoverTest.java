@@ -1,0 +1,271 @@
+package org.keelfs.it.fault;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.it.cluster.Cluster;
+import org.keelfs.it.cluster.ClusterDirectory;
+import org.keelfs.it.cluster.Tags;
+
+/** A new process takes over a mount under running applications (docs/design/restart.md). */
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Timeout(value = 1_000, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag(Tags.FAULTS)
+final class MountTakeoverTest {
+    private static final int RESTARTS = Integer.getInteger("keelfs.restarts", 50);
+
+    private static final String FUNCTIONS =
+            """
+            PATH=$PATH:/usr/sbin:/sbin; chmod 755 .; mkdir m
+            cleanup() { [ -z "${mounter:-}" ] || { kill $mounter; wait $mounter; }; umount -l m; }
+            restart() { exits 0 $KEELFS mount --restart ${1:-$D/mnt1}; says '^restarted '; }
+            crash() { local old=$(<$D/pid/mount1.pid); kill -9 $old; await "! grep -qs . /proc/$old/cmdline"; }
+            # Mounts on m. The supervisor is in $mounter.
+            mount_here() {
+                ${wrapper:-} $KEELFS mount "$@" $PWD/m >log 2>&1 & mounter=$!
+                await "! kill -0 $mounter || grep -q 'is mounted at' log"; kill -0 $mounter || cat log
+            }
+            children() { xargs </proc/$mounter/task/$mounter/children; }
+            """;
+
+    @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
+    static Path directory;
+
+    @AutoClose private HostScripts hosts;
+
+    @BeforeAll
+    void start() throws IOException {
+        hosts = new HostScripts(Cluster.builder().mounts(2).setting("dirty-age", "20s"), directory);
+    }
+
+    private void run(String script) {
+        hosts.run(FUNCTIONS + script);
+    }
+
+    @Test
+    void applicationsKeepWhatTheyHold() {
+        run(
+                """
+                mkdir $A/cwd $A/many; (cd $A/many; seq 3000 | xargs touch); head -c 8192 /dev/zero >$A/mapped
+                python3 - $A <<'END' & holder=$!
+                import fcntl, mmap, os, sys, time
+                here = os.getcwd()
+                os.chdir(sys.argv[1] + "/cwd")
+                gone = os.open("gone", os.O_CREAT | os.O_RDWR); os.write(gone, b"kept"); os.unlink("gone")
+                locked = os.open("../locked", os.O_CREAT | os.O_RDWR); fcntl.flock(locked, fcntl.LOCK_EX)
+                ranged = os.open("../ranged", os.O_CREAT | os.O_RDWR); fcntl.lockf(ranged, fcntl.LOCK_EX, 5, 10)
+                log = os.open("../log", os.O_CREAT | os.O_WRONLY | os.O_APPEND); os.write(log, b"one ")
+                pages = mmap.mmap(os.open("../mapped", os.O_RDWR), 8192); pages[:3] = b"old"
+                listing = os.scandir("../many"); names = [next(listing).name for _ in range(5)]
+                open(here + "/ready", "w")
+                while not os.path.exists(here + "/go"): time.sleep(0.05)
+                if not (os.pread(gone, 9, 0) == b"kept"): sys.exit("wrong")
+                os.write(log, b"two"); os.fsync(log); pages[4096:4099] = b"new"; pages.flush()
+                if not (sorted(map(int, names + [each.name for each in listing])) == list(range(1, 3001))): sys.exit("wrong")
+                open("made", "w")
+                END
+                await '[ -e ready ]'; flock $B/locked touch far & far=$!; flock $A/locked touch near & near=$!
+                restart; restart $D/mnt2; restart; sleep 4
+                [ ! -e far ]; [ ! -e near ]
+                exits 1 python3 -c "import fcntl; fcntl.lockf(open('$B/ranged', 'w'), fcntl.LOCK_EX | fcntl.LOCK_NB, 1, 12)"
+                is "$(head -c 3 $B/mapped)" old; mv $B/cwd $B/moved
+                touch go; wait $holder; wait $far; wait $near
+                is "$(<$B/log) $(tr -d '\\0' <$B/mapped) $(ls $B/moved)" 'one two oldnew made'
+                shows 'mnt1 was restarted at'; is $(suspensions) 0
+                """);
+    }
+
+    @Test
+    void anIdleHostPausesBriefly() {
+        run(
+                """
+                python3 - $A >longest <<'END' & probe=$!
+                import os, sys, time
+                longest = 0
+                while not os.path.exists("stop"):
+                    began = time.monotonic(); os.statvfs(sys.argv[1]); longest = max(longest, time.monotonic() - began)
+                    time.sleep(0.01)
+                print(round(longest * 1000))
+                END
+                restart; touch stop; wait $probe; [ $(<longest) -lt 5000 ]
+                """);
+    }
+
+    @Test
+    void manyRestartsUnderLoadCauseNoError() {
+        run(
+                """
+                loop() { local i=0; until [ -e stop ]; do i=$((i + 1)); eval "$2"; done; echo $i >$1.rounds; }
+                sqlite3 $A/db 'create table t(n)'; git init -q $A/git; exec 7>$A/lock; flock 7
+                flock $B/lock touch far 7>&- & far=$!; flock $A/lock touch near 7>&- & near=$!
+                loop fio "fio --name=v --directory=$A --size=8m --rw=randwrite --bsrange=4k-256k --verify=crc32c --randseed=\\$i --fsync=64 --verify_state_save=0 >fio.log" 7>&- & jobs=($!)
+                for m in $A $B; do
+                    loop sql${m//\\//-} "sqlite3 -cmd '.timeout 120000' $m/db 'insert into t values (1)'; sleep 0.1" 7>&- & jobs+=($!)
+                done
+                loop git "seq \\$i >$A/git/f\\$((i %% 20)); git -C $A/git add .; git -C $A/git commit -qm \\$i; sleep 0.1" 7>&- & jobs+=($!)
+                for i in $(seq %d); do restart $D/mnt$((i %% 5 ? 1 : 2)) 7>&-; cat said >>pauses; done
+                touch stop; for job in ${jobs[@]}; do wait $job; done
+                [ ! -e far ]; [ ! -e near ]; exec 7>&-; wait $far; wait $near
+                is "$(sqlite3 $B/db 'pragma integrity_check; select count(*) from t' | xargs)" "ok $(($(cat sql*.rounds | paste -sd +)))"
+                git -C $B/git fsck --strict; is $(git -C $B/git rev-list --count HEAD) $(<git.rounds); is $(suspensions) 0
+                """
+                        .formatted(RESTARTS));
+    }
+
+    @Test
+    void aSuccessorThatCannotStartHarmsNothing() {
+        run(
+                """
+                cp $D/secret/volume.pass pass; chmod 600 pass
+                sed "s,^state.dir:.*,state-dir: $PWD/state,; s,^password.file:.*,password-file: $PWD/pass,; /^metrics/d" $D/conf/mount1.yaml >m.yaml
+                mount_here main --config m.yaml; old=$(children); exec 7>m/$N/f; flock 7
+                echo wrong >pass; exits 1 $KEELFS mount --restart m; says 'was not restarted: .*password'
+                cp $D/secret/volume.pass pass; echo 'noexec: true' >>m.yaml
+                exits 1 $KEELFS mount --restart m; says 'needs a new mount'; sed -i '$d' m.yaml
+                signal STOP node1 node2; echo unsaved >&7
+                exits 1 $KEELFS mount --restart m; says 'have not stored all changes'; signal CONT node1 node2
+                await '[ "$(children)" = $old ]'; exits 1 flock -n $B/f true
+                restart m; is "$(<$B/f)" unsaved; exec 7>&-
+                $KEELFS umount m; wait $mounter
+                """);
+    }
+
+    @Test
+    void aCrashIsReportedToThoseWhoLoseSomething() {
+        run(
+                """
+                echo synced >$A/read; echo base >$A/log; sync $A/read $A/log; exec 8<$A/read
+                setsid -w python3 - $A <<'END' & writer=$!
+                import errno, os, sys, time
+                log = os.open(sys.argv[1] + "/log", os.O_WRONLY | os.O_APPEND); os.write(log, b"lost")
+                open("ready", "w")
+                while not os.path.exists("go"): time.sleep(0.05)
+                try: os.mkdir(sys.argv[1] + "/next"); sys.exit("no error")
+                except OSError as e: sys.exit(e.errno != errno.EIO)
+                END
+                await '[ -e ready ]'; crash
+                is "$(cat <&8)" synced; touch go; wait $writer
+                is "$(<$B/log) $(<$A/log)" 'base base'; exits 3 $KEELFS sync $A; exits 0 $KEELFS sync $A
+                await "grep -q 'lost in the crash: /$N/log' $D/log/mount1.log"; shows '^crash: .*mnt1 .* 1 file may have lost'
+                echo new >$B/read; is "$(<$A/read)" new; restart
+                """);
+    }
+
+    @Test
+    void theKernelKeepsNothingStaleAcrossACrash() {
+        run(
+                """
+                mkdir $A/d; echo old >$A/d/closed; echo old >$A/d/open; sync $A/d/*; exec 7<$A/d/open
+                cat $A/d/* /dev/fd/7 >/dev/null; ls $A/d >/dev/null; crash
+                for f in closed open; do touch -r $B/d/$f time; echo new 1<>$B/d/$f; touch -r time $B/d/$f; done; touch $B/d/third
+                is "$(cat $A/d/closed - <&7 | xargs) $(ls $A/d | xargs)" 'new new closed open third'
+                """);
+    }
+
+    /** The append waits for the storage nodes when the process dies, and is resent. */
+    @Test
+    void aChangeInProgressIsNotAppliedTwice() {
+        run(
+                """
+                echo base >$A/f; sync $A/f; head -c 1M /dev/urandom >$B/big; sync $B/big; exec 7<$A/big
+                signal STOP node1 node2 node3
+                setsid -w python3 -c "import os; os.write(os.open('$A/f', os.O_WRONLY | os.O_APPEND | os.O_DSYNC), b'x')" 2>said & writer=$!
+                cat <&7 >copy & reader=$!
+                sleep 2; crash; signal CONT node1 node2 node3
+                if wait $writer; then exit 1; fi; says 'Input/output error'; wait $reader; cmp copy $B/big
+                [[ "$(xargs <$B/f)" =~ ^base( x)?$ ]]; $KEELFS sync $A 2>/dev/null || true
+                """);
+    }
+
+    @Test
+    void aSuccessorNeedsNeitherTheMountNorTheOldDirectoryNorTheConfiguration() {
+        run(
+                """
+                top=$PWD; sed "s,^state.dir:.*,state-dir: $top/state,; /^metrics/d" $D/conf/mount1.yaml >m.yaml; mkdir gone
+                (cd m; cd ../gone; PATH=$top/m/bin:$PATH LD_LIBRARY_PATH=$top/m TMPDIR=$top/m exec $KEELFS mount main $top/m --config $top/m.yaml) >log 2>&1 & mounter=$!
+                await "grep -q 'is mounted at' log"; rmdir gone; restart m
+                echo 'typo: 1' >>m.yaml; kill -9 $(children); timeout -s KILL 50 ls m/$N; $KEELFS umount m; wait $mounter
+                """);
+    }
+
+    @Test
+    void aLossIsReportedAlthoughTheMountEndsOrCrashesAgainDuringItsRecovery() {
+        run(
+                """
+                lose() { setsid -w sh -c "echo lost >>m/$N/$1"; old=$(children); kill -9 $old; await '[[ "$(children)" =~ ^[0-9]+$ && "$(children)" != $old ]]'; }
+                touch $A/{umount,signal,twice}; sync $A
+                mount_here main --dir $D; lose umount; exits 3 $KEELFS umount m; wait $mounter || true; grep -q "crash: /$N/umount" log
+                mount_here main --dir $D; lose signal; kill $mounter; exits 3 wait $mounter; grep -q "crash: /$N/signal" log
+                mount_here main --dir $D; lose twice; sleep 5; kill -9 $(children); await "grep -q 'crash: /$N/twice' log"
+                python3 - m/$N/mapped <<'END' & mapper=$!
+                import mmap, os, sys, time
+                file = os.open(sys.argv[1], os.O_CREAT | os.O_RDWR); os.write(file, bytes(4096)); os.fsync(file)
+                pages = mmap.mmap(file, 4096); pages[:3] = b"new"; open("ready", "w"); time.sleep(600)
+                END
+                await '[ -e ready ]'; kill -9 $(children); shows "/m crashed at .*3 crashes so far.* 2 files may have lost"
+                kill $mapper; wait $mapper || true; exits 3 $KEELFS umount m; wait $mounter || true
+                """);
+    }
+
+    /** The process that the supervisor forwards the signal to has just released its session. */
+    @Test
+    void aSignalDuringTheHandOverEndsTheMountCleanly() {
+        run(
+                """
+                mount_here main --dir $D; old=$(children)
+                python3 - m/$N/f <<'END' & mapper=$!
+                import mmap, os, sys, time
+                file = os.open(sys.argv[1], os.O_CREAT | os.O_RDWR); os.write(file, b"old")
+                pages = mmap.mmap(file, 3); pages[:3] = b"new"; open("ready", "w"); time.sleep(600)
+                END
+                await '[ -e ready ]'; $KEELFS mount --restart m >/dev/null 2>&1 &
+                until ! read -r _ _ state _ 2>/dev/null </proc/$old/stat || [ $state = Z ]; do sleep 0.005; done
+                kill $mounter; wait $mounter; is "$(<$B/f)" new; ! grep -q " $PWD/m " /proc/mounts
+                """);
+    }
+
+    @Test
+    void aMountThatKeepsCrashingEnds() {
+        run(
+                """
+                mount_here main --dir $D; old=
+                kill -STOP $(children); ls m >said 2>&1 & waiting=$!
+                for i in 1 2 3 4 5; do await '[[ -n "$(children)" && "$(children)" != "$old" ]]'; old=$(children); kill -9 $old; done
+                if wait $mounter; then exit 1; fi; if wait $waiting; then exit 1; fi
+                grep -q 'crashed 5 times' log; mount_here main --dir $D; ls m/$N; $KEELFS umount m; wait $mounter
+                """);
+    }
+
+    @Test
+    void aMountWithoutTheFeatureBehavesAsBefore() {
+        run(
+                """
+                mount_here main --dir $D -o restart=false
+                exits 1 $KEELFS mount --restart m; says 'restart=false'
+                kill -9 $(children); wait $mounter || true; exits 2 ls m; says 'not connected'; $KEELFS umount m
+                exits 4 $KEELFS mount --restart m; exits 2 $KEELFS mount --restart main m
+                """);
+    }
+
+    @Test
+    void aContainerAndAMovedSubdirectoryContinue() {
+        run(
+                """
+                mkdir $A/sub; sync $A; mount_here main:/$N/sub --dir $D; mv $A/sub $A/renamed
+                unshare --mount --pid --fork --mount-proc bash -ec "exec 7>m/f; flock 7; echo one >&7
+                    if getfattr -n system.keelfs.restart m; then exit 1; fi
+                    touch ready; until [ -e go ]; do sleep 0.1; done; echo two >&7; sync m/f" & box=$!
+                await '[ -e ready ]'; exits 1 setpriv --reuid 1000 getfattr -n system.keelfs.restart m
+                restart m; touch go; wait $box; is "$(xargs <$B/renamed/f)" 'one two'
+                kill -9 $(children); is "$(xargs <m/f)" 'one two'
+                kill -9 $(children); $KEELFS umount --force m; wait $mounter || true; ! grep -q " $PWD/m " /proc/mounts
+                """);
+    }
+}
