@@ -79,10 +79,10 @@ final class PackageTest {
             kill -9 $(pgrep -f 'java.* mount main /srv')
             ls /srv
             systemctl show --property NRestarts keelfs-mount@srv | grep =0
-            # systemd replaces a killed mount, also while a program has a file of it open.
+            # systemd replaces a mount that is killed with its supervisor, also while a program has a file of it open.
             echo kept | dd of=/srv/kept conv=fsync
             exec 3</srv/kept
-            kill -9 $(systemctl show --value --property MainPID keelfs-mount@srv)
+            systemctl kill --signal KILL keelfs-mount@srv
             timeout 90 sh -c 'until systemctl show --property NRestarts keelfs-mount@srv | grep =1 && stat -f /srv; do sleep 1; done'
             exec 3<&-
             grep -x kept /srv/kept
