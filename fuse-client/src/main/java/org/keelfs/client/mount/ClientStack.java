@@ -168,7 +168,7 @@ public final class ClientStack implements AutoCloseable {
         this.isOnTrial = adapter.isSuccessor();
         this.identity =
                 isOnTrial
-                        ? MountIdentity.forTrial(config.stateDir())
+                        ? MountIdentity.forTrial(config.stateDir(), adapter.record())
                         : MountIdentity.take(config.stateDir());
         closers.push(identity::close);
         closers.push(blocking::shutdownNow);

@@ -47,10 +47,16 @@ final class MountIdentity implements AutoCloseable {
                         StandardOpenOption.WRITE);
     }
 
-    /** Returns a random identity that no file has, for the trial session of a successor. */
-    static MountIdentity forTrial(Path stateDir) {
+    /**
+     * Returns the identity for the trial session of a successor. All successors of a mount have the
+     * same one, so that the server evicts the trial session of one that was killed.
+     */
+    static MountIdentity forTrial(Path stateDir, MountRecord record) {
         try {
-            return new MountIdentity(stateDir);
+            Fact.Identity real = record.peek().of(Fact.Identity.class).findFirst().orElseThrow();
+            var identity = new MountIdentity(stateDir);
+            identity.inherit(new Fact.Identity(~real.high(), ~real.low()));
+            return identity;
         } catch (IOException e) {
             throw unusable(stateDir, e);
         }

@@ -41,7 +41,18 @@ final class RestartScenesTest {
         }
     }
 
-    /** With equal timestamps, the storage nodes would ignore the successor's write. */
+    /** The final checks find the file if the first successor's session still pins it. */
+    @Scene("programs=0 level=2")
+    void aSuccessorThatIsKilledLeavesNoPins(Simulation run) {
+        var shell = MountShell.on(run, 1);
+        shell.append("file", "kept");
+        try (Descriptor file = shell.open("file")) {
+            file.fsync(false);
+            run.faults().crash(first(run), 3 * S);
+            MountShell.on(run, 1).remove("file");
+        }
+    }
+
     @Scene("programs=0")
     void theSuccessorOverwritesWhatItsPredecessorWrote(Simulation run) {
         var shell = MountShell.on(run, 1);

@@ -264,8 +264,15 @@ public final class FaultInjector {
 
     /** Kills the process of a mount, and returns when another one has taken over. */
     public void crash(MountHost mount) {
+        crash(mount, Long.MAX_VALUE);
+    }
+
+    /**
+     * Like {@link #crash(MountHost)}, but also kills the successor if it needs more than this time.
+     */
+    public void crash(MountHost mount, long againAfterNs) {
         try (Injected _ = beginCustom(FaultKind.PAUSE, mount, () -> {})) {
-            mount.mounted().replace(Long.MAX_VALUE);
+            mount.mounted().replace(againAfterNs);
         }
     }
 
