@@ -112,7 +112,7 @@ public final class LockedInodes {
         session.setLastLockSequence(calls.sequence.get()).setLastLockWaiter(lastWaiter.get());
     }
 
-    /** Takes over the locks of the previous process, before this one continues its session. */
+    /** Takes over the locks of the previous process, before this one calls the server. */
     public void inherit(ReleasedSession released, IntFunction<Job> jobOf) {
         var session = new SessionId(released.getSession().getSession());
         calls.sequence.set(released.getLastLockSequence());

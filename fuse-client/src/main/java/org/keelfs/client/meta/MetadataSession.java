@@ -530,10 +530,11 @@ public final class MetadataSession implements AutoCloseable {
         opening.lock();
         try {
             rpc.freeze();
-            inherit.run();
             opener.useIdentity(mountId);
             resumable = true;
+            // This ends the term, so that the inherited leases are valid only after a renewal.
             use(next);
+            inherit.run();
         } finally {
             thaw();
             opening.unlock();
