@@ -430,10 +430,14 @@ public final class Cluster implements AutoCloseable {
         Optional<ProcessHandle> supervisor = supervisor(part);
         if (supervisor.isPresent()) {
             // The supervisor passes SIGTERM on, and the stopped process cannot act on it.
-            signal(part, "STOP");
-            supervisor.get().destroy();
+            // One shell sends all signals, because a new process would block on the stopped mount
+            // when it closes this JVM's files.
+            long pid = pid(part).orElseThrow();
+            String line = "kill -STOP " + pid + "; kill " + supervisor.get().pid();
+            Shell.bash(root, Map.of(), line + "; kill -KILL " + pid, COMMAND_TIMEOUT).orThrow();
+        } else {
+            signal(part, "KILL");
         }
-        signal(part, "KILL");
         await(
                 Duration.ofSeconds(60),
                 part + " to be gone",
