@@ -25,7 +25,11 @@ public final class InodeLocks {
     /** Requested locks by token, the longest wait first. */
     private final Map<Long, RangeLock> waiting = new LinkedHashMap<>();
 
-    private final ObjIntConsumer<SessionId> total;
+    private final ObjIntConsumer<RangeLock> observer;
+
+    /** The ranges that the change in progress has removed, until the observer is told. */
+    private final List<RangeLock> removed = new ArrayList<>(0);
+
     private final LockSteps steps;
     private int rangeCount;
 
@@ -34,20 +38,34 @@ public final class InodeLocks {
     }
 
     /**
-     * @param total gets each change of {@link #rangeCount}, with the session of the ranges
+     * @param observer gets each added range with 1, and each removed range with -1. When a range is
+     *     split or merged, it gets the new ranges first, so that a copy never lacks a locked byte.
      */
-    public InodeLocks(ObjIntConsumer<SessionId> total) {
-        this(total, new LockSteps());
+    public InodeLocks(ObjIntConsumer<RangeLock> observer) {
+        this(observer, new LockSteps());
     }
 
-    public InodeLocks(ObjIntConsumer<SessionId> total, LockSteps steps) {
+    public InodeLocks(ObjIntConsumer<RangeLock> observer, LockSteps steps) {
         this.steps = steps;
-        this.total = total;
+        this.observer = observer;
     }
 
-    private void count(LockOwner owner, int change) {
-        rangeCount += change;
-        total.accept(owner.session(), change);
+    private void add(TreeMap<Long, RangeLock> ranges, RangeLock range) {
+        ranges.put(range.start(), range);
+        rangeCount++;
+        if (!removed.remove(range)) {
+            observer.accept(range, 1);
+        }
+    }
+
+    private void take(TreeMap<Long, RangeLock> ranges, long start) {
+        removed.add(ranges.remove(start));
+        rangeCount--;
+    }
+
+    private void endChange() {
+        removed.forEach(range -> observer.accept(range, -1));
+        removed.clear();
     }
 
     public int rangeCount() {
@@ -188,24 +206,22 @@ public final class InodeLocks {
 
     /** Adds a lock. It replaces the owner's locks on the same range. */
     public void put(RangeLock lock) {
-        remove(lock);
+        cut(lock);
         TreeMap<Long, RangeLock> ranges =
                 held.computeIfAbsent(lock.owner(), _ -> new TreeMap<Long, RangeLock>());
         RangeLock merged = lock;
         Map.Entry<Long, RangeLock> before = ranges.lowerEntry(merged.start());
         if (before != null && joins(before.getValue(), merged)) {
             merged = merged.from(before.getKey());
-            ranges.remove(before.getKey());
-            count(lock.owner(), -1);
+            take(ranges, before.getKey());
         }
         Map.Entry<Long, RangeLock> after = ranges.higherEntry(merged.start());
         if (after != null && joins(merged, after.getValue())) {
             merged = merged.upTo(after.getValue().end());
-            ranges.remove(after.getKey());
-            count(lock.owner(), -1);
+            take(ranges, after.getKey());
         }
-        ranges.put(merged.start(), merged);
-        count(lock.owner(), 1);
+        add(ranges, merged);
+        endChange();
     }
 
     private static boolean joins(RangeLock left, RangeLock right) {
@@ -216,6 +232,11 @@ public final class InodeLocks {
 
     /** Removes what the owner of this range holds in it. */
     public void remove(RangeLock range) {
+        cut(range);
+        endChange();
+    }
+
+    private void cut(RangeLock range) {
         long start = range.start();
         long end = range.end();
         TreeMap<Long, RangeLock> ranges = held.get(range.owner());
@@ -228,15 +249,12 @@ public final class InodeLocks {
         }
         while (at != null && at.getKey() <= end) {
             RangeLock old = at.getValue();
-            ranges.remove(old.start());
-            count(range.owner(), -1);
+            take(ranges, old.start());
             if (old.start() < start) {
-                ranges.put(old.start(), old.upTo(start - 1));
-                count(range.owner(), 1);
+                add(ranges, old.upTo(start - 1));
             }
             if (old.end() > end) {
-                ranges.put(end + 1, old.from(end + 1));
-                count(range.owner(), 1);
+                add(ranges, old.from(end + 1));
             }
             at = ranges.higherEntry(old.start());
         }
@@ -247,7 +265,10 @@ public final class InodeLocks {
 
     public void remove(LockOwner owner) {
         TreeMap<Long, RangeLock> ranges = held.remove(owner);
-        count(owner, ranges == null ? 0 : -ranges.size());
+        if (ranges != null) {
+            rangeCount -= ranges.size();
+            ranges.values().forEach(range -> observer.accept(range, -1));
+        }
     }
 
     /** Removes the locks and the waits of a session. The sink gets the tokens of the waits. */

@@ -12,6 +12,7 @@ import org.keelfs.base.RankedLock;
 import org.keelfs.base.WaitRank;
 import org.keelfs.client.kernel.KernelAttributes;
 import org.keelfs.client.kernel.KernelPages;
+import org.keelfs.client.restart.Fact;
 import org.keelfs.client.restart.MountRecord;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
@@ -59,6 +60,7 @@ public final class FileState implements AutoCloseable {
     public volatile boolean isExpectedElsewhere;
 
     private final FileStates states;
+    private final MountRecord record;
 
     /**
      * The batch in flight to the server that carries this file's size and times, or null. Its
@@ -87,6 +89,7 @@ public final class FileState implements AutoCloseable {
         this.inode = inode;
         this.errors = new WriteErrors(inode, record);
         this.states = states;
+        this.record = record;
         lock = new RankedLock(WaitRank.FILE, inode.value());
     }
 
@@ -143,6 +146,22 @@ public final class FileState implements AutoCloseable {
     /** Whether a mapped page may have changes that the kernel has not sent yet. Any thread. */
     public boolean mayHaveDirtyPages() {
         return pages.areMapped() || (handles.isOpenForWriting() && pages.fills() > 0);
+    }
+
+    /**
+     * Makes the write-back of mapped pages fail until {@link #endStalePages}, because they are
+     * older than the lease. Calls may nest. Any thread.
+     */
+    public synchronized void beginStalePages() {
+        record.add(new Fact.StalePages(inode));
+        pages.stale.incrementAndGet();
+    }
+
+    /** The pages have been dropped, or have turned out to be valid. Any thread. */
+    public synchronized void endStalePages() {
+        if (pages.stale.decrementAndGet() == 0) {
+            record.remove(new Fact.StalePages(inode));
+        }
     }
 
     // ---- under WRITE ----

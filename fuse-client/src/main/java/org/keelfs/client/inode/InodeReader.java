@@ -87,7 +87,7 @@ public final class InodeReader {
     /**
      * Calls {@link Leases#acquireForWriting}, and caches the inodes that arrive with the grants.
      */
-    void acquireForWriting(List<InodeId> inodes) {
+    public void acquireForWriting(List<InodeId> inodes) {
         leases.acquireForWriting(inodes, this::onAcquired);
     }
 

@@ -54,7 +54,7 @@ public final class FileLocks {
      *
      * @param blocking runs tasks that wait, each on its own thread
      * @param host number that distinguishes the process ids of this host from those of others
-     * @param record keeps the handles that have locks, for a successor
+     * @param record keeps the locks for the successor of a crashed process
      */
     public FileLocks(
             MetadataSession session,

@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.client.api.Job;
 import org.keelfs.client.lock.LockHolders.Holder;
 import org.keelfs.client.restart.Fact.HeldLock;
+import org.keelfs.client.restart.Fact.LockedRange;
 import org.keelfs.client.restart.MountRecord;
 import org.keelfs.lock.InodeLocks;
 import org.keelfs.lock.LockKind;
@@ -121,7 +122,7 @@ final class LockedInode {
      *
      * @param table the table in which this object is an entry
      * @param ranges receives each change in the number of locked ranges
-     * @param record keeps the handles that have locks, so that a successor can report their loss
+     * @param record keeps the locks and their holders for the successor of a crashed process
      */
     LockedInode(
             InodeId inode,
@@ -129,7 +130,16 @@ final class LockedInode {
             IntConsumer ranges,
             MountRecord record) {
         this.record = record;
-        this.own = new InodeLocks((_, change) -> ranges.accept(change));
+        this.own =
+                new InodeLocks(
+                        (range, change) -> {
+                            ranges.accept(change);
+                            if (change > 0) {
+                                record.add(new LockedRange(inode, range));
+                            } else {
+                                record.remove(new LockedRange(inode, range));
+                            }
+                        });
         this.inode = inode;
         this.table = table;
     }
@@ -172,7 +182,9 @@ final class LockedInode {
             return;
         }
         Set<HeldLock> held = new HashSet<>();
-        forEachHolder((handle, _, holder) -> held.add(new HeldLock(handle, holder.job().id())));
+        forEachHolder(
+                (handle, owner, holder) ->
+                        held.add(new HeldLock(handle, holder.job().id(), owner)));
         for (HeldLock lock : held) {
             if (recorded.add(lock)) {
                 record.add(lock);
@@ -239,6 +251,17 @@ final class LockedInode {
                     each.getHandle(),
                     LockCodec.decode(session, each.getOwner()),
                     jobOf.apply(each.getJob()));
+        }
+    }
+
+    /** Takes over the locks that the server has passed on from the session of a crashed process. */
+    void inherit(RecordedLocks locks, SessionId session, IntFunction<Job> jobOf) {
+        locks.ranges(session).forEach(own::put);
+        for (HeldLock holder : locks.holders()) {
+            var owner = new LockOwner(session, holder.owner().kind(), holder.owner().number());
+            for (RangeLock lock : own.held(new RangeLock(owner, false, 0, RangeLock.END_MAX, 0))) {
+                addHolder(holder.handle(), lock, jobOf.apply(holder.job()));
+            }
         }
     }
 

@@ -126,6 +126,18 @@ public final class LockedInodes {
         }
     }
 
+    /**
+     * Takes over the locks that the server has passed on from the session of a crashed process,
+     * before any event can concern them.
+     */
+    public void inherit(RecordedLocks locks, SessionId session, IntFunction<Job> jobOf) {
+        LockedInode s = made(locks.inode());
+        synchronized (s) {
+            s.inherit(locks, session, jobOf);
+        }
+        inodes.put(s.inode, s);
+    }
+
     // ---- events ----
 
     /** Handles a lock notice from the server. Runs on a thread that may wait. */

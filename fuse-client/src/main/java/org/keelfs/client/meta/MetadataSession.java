@@ -22,6 +22,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.base.TransferProgress;
+import org.keelfs.model.SessionId;
 import org.keelfs.model.SessionPrivileges;
 import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcCaller;
@@ -32,6 +33,7 @@ import org.keelfs.rpc.Rpcs;
 import org.keelfs.schema.InodePool;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
+import org.keelfs.wire.proto.MetadataProto.Estate;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
 import org.keelfs.wire.proto.MetadataProto.RenewReply;
 import org.keelfs.wire.proto.MetadataProto.RenewRequest;
@@ -450,10 +452,15 @@ public final class MetadataSession implements AutoCloseable {
     }
 
     private void openNew() {
+        openNew(null, _ -> {});
+    }
+
+    private void openNew(@Nullable Estate estate, Consumer<OpenSessionReply> beforeUse) {
         opening.lock();
         try {
             long askedNs = clock.sinceBootNs();
-            OpenSessionReply reply = opener.open();
+            OpenSessionReply reply = opener.open(estate);
+            beforeUse.accept(reply);
             use(new OpenSession(reply));
             news.learn(reply.getDiskFull(), reply.getHasQuotas());
             noteServerTime(reply.getServerTimeMs());
@@ -545,16 +552,28 @@ public final class MetadataSession implements AutoCloseable {
     /**
      * Opens a session under the identity of a mount whose process has crashed, in place of the
      * current one. The server then evicts the session of that process. Waits for the server.
+     *
+     * @param estate the locks and leases that the new session should get from the evicted one
+     * @param inherit takes over those that it has got, at a time when no event can concern them
      */
-    public void replaceSession(byte[] mountId) {
+    public void replaceSession(byte[] mountId, Estate estate, Consumer<OpenSessionReply> inherit) {
         opening.lock();
         try {
             opener.useIdentity(mountId);
             resumable = true;
-            openNew();
+            openNew(estate, inherit);
         } finally {
             opening.unlock();
         }
+    }
+
+    /**
+     * Renews the session of a crashed process once, so that the server does not give its locks to
+     * another host before {@link #replaceSession}. Never waits, and ignores a failure.
+     */
+    public void renewFormer(SessionId former) {
+        var request = RenewRequest.newBuilder().setSession(former.value()).setAside(true).build();
+        var _ = rpc.call(Rpcs.RENEW, request, RENEW_ATTEMPT_MS);
     }
 
     /** Closes a session that this process has used before the current one. Waits for the server. */

@@ -14,6 +14,7 @@ import org.keelfs.client.restart.Fact;
 import org.keelfs.client.restart.Fact.ServingProcess;
 import org.keelfs.client.restart.MountRecord;
 import org.keelfs.client.restart.MountRecord.Facts;
+import org.keelfs.client.vfs.CrashRecovery;
 import org.keelfs.client.vfs.Inheritance;
 import org.keelfs.model.InodeId;
 import org.keelfs.wire.proto.MetadataProto.RestartsValue;
@@ -130,20 +131,22 @@ public final class SessionTakeover {
                         old.sinceMs(),
                         old.crashedMs(),
                         lostBefore));
-        Map<InodeId, Long> damaged = inheritance.afterCrash(facts, self);
+        CrashRecovery recovery = inheritance.afterCrash(facts, self);
 
+        recovery.lockSessions().forEach(parts.session()::renewFormer);
         inheritance.pinOpenFiles();
         Poll.pause(parts.session().kernelTerm().minusNanos(System.nanoTime() - diedNs));
         long trial = parts.session().id();
-        parts.session().replaceSession(parts.identity().id());
+        parts.session().replaceSession(parts.identity().id(), recovery.estate(), recovery::inherit);
         inheritance.pinOpenFiles();
         closeTrial(trial);
 
         // Until now, another crash would have repeated this takeover with the same facts.
+        Map<InodeId, Long> damaged = recovery.damaged();
         countLost(damaged.size(), diedMs);
         record.forgetInherited();
         onLost.accept(damaged);
-        inheritance.dropPages(
+        recovery.dropPages(
                 inode -> {
                     if (!damaged.containsKey(inode)) {
                         countLost(1, diedMs);

@@ -1,6 +1,8 @@
 package org.keelfs.client.restart;
 
 import org.keelfs.base.Errno;
+import org.keelfs.lock.LockOwner;
+import org.keelfs.lock.RangeLock;
 import org.keelfs.model.InodeId;
 
 /**
@@ -47,8 +49,14 @@ public sealed interface Fact {
     /** The position of the last entry that the listing of a directory handle shows. */
     record ListingEnd(long handle, long position) implements Fact {}
 
-    /** A job holds a file lock through this handle. */
-    record HeldLock(long handle, int job) implements Fact {}
+    /** A job holds the file locks of this owner, and has taken some through this handle. */
+    record HeldLock(long handle, int job, LockOwner owner) implements Fact {}
+
+    /** A locked range of a file. */
+    record LockedRange(InodeId inode, RangeLock lock) implements Fact {}
+
+    /** The kernel may have pages of this file that are older than the mount's lease on it. */
+    record StalePages(InodeId inode) implements Fact {}
 
     /** The locks of this handle are lost, so that it fails with EIO until it is closed. */
     record LostLock(long handle) implements Fact {}

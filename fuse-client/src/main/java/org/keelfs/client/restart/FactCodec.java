@@ -8,15 +8,21 @@ import org.keelfs.client.restart.Fact.Identity;
 import org.keelfs.client.restart.Fact.JobStop;
 import org.keelfs.client.restart.Fact.KnownJob;
 import org.keelfs.client.restart.Fact.ListingEnd;
+import org.keelfs.client.restart.Fact.LockedRange;
 import org.keelfs.client.restart.Fact.LostData;
 import org.keelfs.client.restart.Fact.LostLock;
 import org.keelfs.client.restart.Fact.OpenHandle;
 import org.keelfs.client.restart.Fact.QueuedChange;
 import org.keelfs.client.restart.Fact.ServingProcess;
+import org.keelfs.client.restart.Fact.StalePages;
 import org.keelfs.client.restart.Fact.StartedBy;
 import org.keelfs.client.restart.Fact.UnsavedWrite;
 import org.keelfs.client.restart.Fact.WriteError;
+import org.keelfs.lock.LockKind;
+import org.keelfs.lock.LockOwner;
+import org.keelfs.lock.RangeLock;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.SessionId;
 
 /**
  * Converts a fact to the words of its slot, and back. The first word is the kind of the fact, and
@@ -24,6 +30,10 @@ import org.keelfs.model.InodeId;
  * kind keeps its number and its layout. Stateless.
  */
 final class FactCodec {
+    // The flags of a lock.
+    private static final long FLOCK = 1;
+    private static final long EXCLUSIVE = 2;
+
     private FactCodec() {}
 
     static long[] encode(Fact fact) {
@@ -51,7 +61,10 @@ final class FactCodec {
                         f.errorsSeen()
                     };
             case ListingEnd f -> new long[] {5, f.handle(), f.position()};
-            case HeldLock f -> new long[] {6, f.handle(), f.job()};
+            case HeldLock(long handle, int job, LockOwner owner) ->
+                    new long[] {
+                        6, handle, job, owner.session().value(), flags(owner), owner.number()
+                    };
             case LostLock f -> new long[] {7, f.handle()};
             case UnsavedWrite f ->
                     new long[] {8, f.inode().value(), f.parent(), f.job(), f.thread()};
@@ -71,7 +84,30 @@ final class FactCodec {
             case StartedBy f -> new long[] {12, f.process(), f.job()};
             case JobStop f -> new long[] {13, f.job(), f.handle()};
             case LostData f -> new long[] {14, f.job(), f.process(), f.inode().value()};
+            case LockedRange(InodeId inode, RangeLock lock) ->
+                    new long[] {
+                        15,
+                        inode.value(),
+                        lock.owner().session().value(),
+                        flags(lock.owner()) | (lock.exclusive() ? EXCLUSIVE : 0),
+                        lock.owner().number(),
+                        lock.start(),
+                        lock.end(),
+                        lock.process()
+                    };
+            case StalePages f -> new long[] {16, f.inode().value()};
         };
+    }
+
+    private static long flags(LockOwner owner) {
+        return owner.kind() == LockKind.FLOCK ? FLOCK : 0;
+    }
+
+    private static LockOwner owner(long session, long flags, long number) {
+        return new LockOwner(
+                new SessionId(session),
+                (flags & FLOCK) != 0 ? LockKind.FLOCK : LockKind.POSIX,
+                number);
     }
 
     /**
@@ -86,7 +122,7 @@ final class FactCodec {
                     new OpenHandle(
                             w[1], new InodeId(w[2]), (int) w[3], w[4] != 0, (int) w[5], (int) w[6]);
             case 5 -> new ListingEnd(w[1], w[2]);
-            case 6 -> new HeldLock(w[1], (int) w[2]);
+            case 6 -> new HeldLock(w[1], (int) w[2], owner(w[3], w[4], w[5]));
             case 7 -> new LostLock(w[1]);
             case 8 -> new UnsavedWrite(new InodeId(w[1]), w[2], (int) w[3], (int) w[4]);
             case 9 -> new QueuedChange(w[1], new InodeId(w[2]), w[3], (int) w[4]);
@@ -102,6 +138,16 @@ final class FactCodec {
             case 12 -> new StartedBy((int) w[1], (int) w[2]);
             case 13 -> new JobStop((int) w[1], w[2]);
             case 14 -> new LostData((int) w[1], (int) w[2], new InodeId(w[3]));
+            case 15 ->
+                    new LockedRange(
+                            new InodeId(w[1]),
+                            new RangeLock(
+                                    owner(w[2], w[3], w[4]),
+                                    (w[3] & EXCLUSIVE) != 0,
+                                    w[5],
+                                    w[6],
+                                    w[7]));
+            case 16 -> new StalePages(new InodeId(w[1]));
             default ->
                     throw new FsException(
                             Errno.EINVAL,

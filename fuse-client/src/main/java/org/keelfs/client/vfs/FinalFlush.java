@@ -63,7 +63,7 @@ public final class FinalFlush {
     public void giveUpMappedPages() {
         states.all().stream()
                 .filter(FileState::mayHaveDirtyPages)
-                .forEach(state -> state.pages.stale.incrementAndGet());
+                .forEach(FileState::beginStalePages);
     }
 
     /** Makes everything durable. Tries all files, and then throws the first failure. */

@@ -3,7 +3,6 @@ package org.keelfs.client.vfs;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Consumer;
 import java.util.function.IntFunction;
 import java.util.stream.Gatherers;
 import org.keelfs.client.api.Job;
@@ -15,7 +14,6 @@ import org.keelfs.client.inode.OpenFilePins;
 import org.keelfs.client.inode.UnlinkGrace;
 import org.keelfs.client.job.Jobs;
 import org.keelfs.client.lock.LockedInodes;
-import org.keelfs.client.restart.Fact.HeldLock;
 import org.keelfs.client.restart.Fact.ListingEnd;
 import org.keelfs.client.restart.Fact.LostLock;
 import org.keelfs.client.restart.Fact.OpenHandle;
@@ -38,7 +36,7 @@ import org.keelfs.wire.proto.RestartProto.SeenName;
 public final class Inheritance {
     private final VfsParts parts;
     private final LockedInodes locks;
-    private final LostChanges lost;
+    private final Resumption resumption;
     private final Handles handles;
     private final Jobs jobs;
     private final UnlinkGrace grace;
@@ -54,7 +52,7 @@ public final class Inheritance {
             Conflicts conflicts) {
         this.parts = resumption.parts();
         this.locks = resumption.locks();
-        this.lost = resumption.lost();
+        this.resumption = resumption;
         this.handles = handles;
         this.jobs = jobs;
         this.grace = grace;
@@ -135,12 +133,12 @@ public final class Inheritance {
     }
 
     /**
-     * Takes over from a process that has crashed, and treats its unsaved changes and its locks like
-     * those of an evicted session (rule 3 of docs/design/suspension.md). Never waits for a server.
+     * Takes over from a process that has crashed, and treats its unsaved changes like those of an
+     * evicted session (rule 3 of docs/design/suspension.md). Never waits for a server.
      *
-     * @return the inodes that have lost changes or locks, each with its directory or with 0
+     * @return the remaining steps, which concern the locks and the mapped pages
      */
-    public Map<InodeId, Long> afterCrash(Facts facts, ServingProcess self) {
+    public CrashRecovery afterCrash(Facts facts, ServingProcess self) {
         IntFunction<Job> jobOf = restore(facts, self);
         Map<InodeId, Long> damaged = new LinkedHashMap<>();
         for (QueuedChange change : facts.of(QueuedChange.class).toList()) {
@@ -158,14 +156,7 @@ public final class Inheritance {
                     inode,
                     () -> hasUnreportedError(inode));
         }
-        for (HeldLock lock : facts.of(HeldLock.class).toList()) {
-            if (handles.file(lock.handle()) instanceof FileHandle open) {
-                locks.markLost(lock.handle());
-                jobs.onLockLost(jobOf.apply(lock.job()), lock.handle());
-                damaged.putIfAbsent(open.inode, 0L);
-            }
-        }
-        return damaged;
+        return new CrashRecovery(resumption, handles, jobs, facts, jobOf, damaged);
     }
 
     /**
@@ -173,26 +164,12 @@ public final class Inheritance {
      * that has pinned them so far. Waits for the server.
      */
     public void pinOpenFiles() {
-        List<FileState> open = openFiles();
+        List<FileState> open =
+                parts.states().all().stream().filter(state -> state.handles.isOpen()).toList();
         open.forEach(state -> state.handles.onSessionLost());
         open.stream()
                 .map(state -> state.inode)
                 .gather(Gatherers.windowFixed(UnlinkGrace.BATCH_MAX))
                 .forEach(pins::pinIfOpen);
-    }
-
-    /**
-     * Begins to drop the kernel's pages of all open files, after a crash. Until that is done, the
-     * write-back of a mapped page fails. Never waits.
-     *
-     * @param onLost receives each file in which an application had modified a page, on another
-     *     thread
-     */
-    public void dropPages(Consumer<InodeId> onLost) {
-        openFiles().forEach(state -> lost.dropInheritedPages(state, onLost));
-    }
-
-    private List<FileState> openFiles() {
-        return parts.states().all().stream().filter(state -> state.handles.isOpen()).toList();
     }
 }

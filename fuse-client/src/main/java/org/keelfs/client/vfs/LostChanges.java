@@ -193,10 +193,14 @@ final class LostChanges implements ReplayTarget {
                             .findAny()
                             .orElse(job);
         }
-        if (job.isStopped()
-                && parts.states().ifPresent(inode) instanceof FileState state
-                && !state.errors.hasUnreported()) {
-            onConflict(inode, "its mapped pages are dropped");
+        if (parts.states().ifPresent(inode) instanceof FileState state
+                && (job.isStopped() || state.pages.stale.get() > 0)) {
+            if (job.isStopped() && !state.errors.hasUnreported()) {
+                onConflict(inode, "its mapped pages are dropped");
+            }
+            // The page is about to return to its stored contents. SQLite, for one, would take
+            // those for the current state of its log, and overwrite committed transactions.
+            locks.revoke(inode);
         }
         job.onChange(System.nanoTime());
         return call.in(job);
@@ -211,18 +215,24 @@ final class LostChanges implements ReplayTarget {
     }
 
     /**
-     * Drops the pages of a file that was open when the previous process crashed, because its lease
-     * is lost. A page that an application has modified is reported by fsync(2). Never waits.
+     * Drops the pages of a file that was open when the previous process crashed. The caller has
+     * begun {@link FileState#beginStalePages}, and this method ends it. Never waits.
+     *
+     * @param areValid whether modified pages are written back. Otherwise fsync(2) reports them.
      */
-    void dropInheritedPages(FileState state, Consumer<InodeId> onLost) {
+    void dropInheritedPages(FileState state, boolean areValid, Consumer<InodeId> onLost) {
         int errorsBefore = state.errors.count();
-        state.pages.stale.incrementAndGet();
+        if (areValid) {
+            state.endStalePages();
+        }
         kernel.blocking.execute(
                 () -> {
                     try {
                         kernel.cache.invalidateData(state.inode, 0, 0);
                     } finally {
-                        state.pages.stale.decrementAndGet();
+                        if (!areValid) {
+                            state.endStalePages();
+                        }
                     }
                     if (state.errors.count() > errorsBefore) {
                         onLost.accept(state.inode);
@@ -286,7 +296,7 @@ final class LostChanges implements ReplayTarget {
     }
 
     private void dropStalePages(FileState state) {
-        state.pages.stale.incrementAndGet();
+        state.beginStalePages();
         kernel.blocking.execute(() -> invalidateStalePages(state));
     }
 
@@ -301,7 +311,7 @@ final class LostChanges implements ReplayTarget {
                 onConflict(state.inode, "its mapped pages are dropped");
             }
         } finally {
-            state.pages.stale.decrementAndGet();
+            state.endStalePages();
         }
     }
 

@@ -209,13 +209,14 @@ final class Dispatch {
                     Opcode.LINK,
                     Opcode.CREATE,
                     Opcode.TMPFILE,
-                    Opcode.WRITE,
                     Opcode.SETXATTR,
                     Opcode.REMOVEXATTR,
                     Opcode.FALLOCATE,
                     Opcode.COPY_FILE_RANGE,
                     Opcode.COPY_FILE_RANGE_64 ->
                     true;
+            // A mapped page may be written twice, and an error would lose it.
+            case Opcode.WRITE -> !has(x.intAt(WriteIn.WRITE_FLAGS), WriteIn.WRITE_CACHE);
             case Opcode.OPEN -> has(x.intAt(OpenIn.FLAGS), OpenFlags.TRUNCATE);
             case Opcode.IOCTL -> x.intAt(FuseStructs.Ioctl.IN_BYTES) > 0;
             default -> false;

@@ -13,7 +13,11 @@ import java.util.stream.Collectors;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.keelfs.base.Errno;
+import org.keelfs.lock.LockKind;
+import org.keelfs.lock.LockOwner;
+import org.keelfs.lock.RangeLock;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.SessionId;
 
 final class MountRecordTest {
     private LongBuffer memory = LongBuffer.allocate(0);
@@ -50,7 +54,8 @@ final class MountRecordTest {
                         new Fact.Exported(),
                         new Fact.OpenHandle(21, inode, 23, true, 25, 26),
                         new Fact.ListingEnd(21, 22),
-                        new Fact.HeldLock(21, 22),
+                        new Fact.HeldLock(
+                                21, 22, new LockOwner(new SessionId(23), LockKind.FLOCK, 25)),
                         new Fact.LostLock(21),
                         new Fact.UnsavedWrite(new InodeId(21), 22, 23, 24),
                         new Fact.QueuedChange(21, inode, 23, 24),
@@ -58,18 +63,33 @@ final class MountRecordTest {
                         new Fact.KnownJob(21, 22),
                         new Fact.StartedBy(21, 22),
                         new Fact.JobStop(21, 22),
-                        new Fact.LostData(21, 22, new InodeId(23)));
+                        new Fact.LostData(21, 22, new InodeId(23)),
+                        new Fact.LockedRange(
+                                new InodeId(21),
+                                new RangeLock(
+                                        new LockOwner(new SessionId(22), LockKind.POSIX, 24),
+                                        true,
+                                        25,
+                                        26,
+                                        27)),
+                        new Fact.StalePages(new InodeId(21)));
         assertEquals(
                 Set.of(Fact.class.getPermittedSubclasses()),
                 facts.stream().map(Object::getClass).collect(Collectors.toSet()));
         for (int i = 0; i < facts.size(); i++) {
             Fact fact = facts.get(i);
-            long[] words =
-                    LongStream.rangeClosed(20, 20L + fact.getClass().getRecordComponents().length)
-                            .toArray();
+            int count =
+                    switch (fact) {
+                        case Fact.HeldLock _ -> 5;
+                        case Fact.LockedRange _ -> 7;
+                        default -> fact.getClass().getRecordComponents().length;
+                    };
+            long[] words = LongStream.rangeClosed(20, 20L + count).toArray();
             words[0] = i + 1L;
-            if (fact instanceof Fact.OpenHandle) {
+            if (fact instanceof Fact.OpenHandle || fact instanceof Fact.HeldLock) {
                 words[4] = 1;
+            } else if (fact instanceof Fact.LockedRange) {
+                words[3] = 2;
             }
             assertArrayEquals(words, FactCodec.encode(fact));
             assertEquals(fact, FactCodec.decode(words));

@@ -158,6 +158,29 @@ final class MountTakeoverTest {
                 """);
     }
 
+    /** A connection in WAL mode always holds two locks, and has modified its shared memory. */
+    @Test
+    void idleApplicationsKeepTheirLocksAndMappedPagesAcrossACrash() {
+        run(
+                """
+                setsid -w python3 - $A <<'END' & idle=$!
+                import fcntl, os, sqlite3, sys, time
+                db = sqlite3.connect(sys.argv[1] + "/db", isolation_level=None)
+                db.executescript("pragma journal_mode=wal; create table t(n)")
+                lock = open(sys.argv[1] + "/lock", "w"); fcntl.flock(lock, fcntl.LOCK_EX)
+                open("created", "w")
+                while not os.path.exists("synced"): time.sleep(0.05)
+                db.execute("insert into t values (1)"); open("ready", "w")
+                while not os.path.exists("go"): time.sleep(0.05)
+                db.execute("insert into t values (2)")
+                END
+                await '[ -e created ]'; flock $B/lock touch far & far=$!; $KEELFS sync $A; touch synced
+                await '[ -e ready ]'; sleep 2; crash; ls $A >/dev/null; crash; sleep 14
+                [ ! -e far ]; exits 1 flock -n $A/lock true; touch go; wait $idle; wait $far
+                is "$(sqlite3 $B/db 'select sum(n) from t')" 3; exits 0 $KEELFS sync $A
+                """);
+    }
+
     @Test
     void theKernelKeepsNothingStaleAcrossACrash() {
         run(
@@ -209,7 +232,8 @@ final class MountTakeoverTest {
                 file = os.open(sys.argv[1], os.O_CREAT | os.O_RDWR); os.write(file, bytes(4096)); os.fsync(file)
                 pages = mmap.mmap(file, 4096); pages[:3] = b"new"; open("ready", "w"); time.sleep(600)
                 END
-                await '[ -e ready ]'; kill -9 $(children); shows "/m crashed at .*3 crashes so far.* 2 files may have lost"
+                await '[ -e ready ]'; kill -9 $(children); echo other 1<>$B/mapped # This takes the lease.
+                shows "/m crashed at .*3 crashes so far.* 2 files may have lost"
                 kill $mapper; wait $mapper || true; exits 3 $KEELFS umount m; wait $mounter || true
                 """);
     }

@@ -10,6 +10,7 @@ import static org.keelfs.it.system.host.VirtualTime.S;
 
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Tag;
 import org.keelfs.base.Errno;
 import org.keelfs.client.api.FileLock;
@@ -92,6 +93,99 @@ final class RestartScenesTest {
                 assertFalse(other.lock(true, FileLock.Type.EXCLUSIVE, false));
             }
             assertTrue(other.lock(true, FileLock.Type.EXCLUSIVE, true));
+        }
+    }
+
+    /** The other host has been waiting, and would get the lock at an eviction or a suspension. */
+    @Scene("programs=0 level=2")
+    void aLockSurvivesTwoCrashesInARow(Simulation run) {
+        var shell = MountShell.on(run, 1);
+        shell.append("file", "x");
+        VirtualTime.sleep(10 * S);
+        try (Descriptor other = MountShell.on(run, 2).open("file")) {
+            var got = new CompletableFuture<Boolean>();
+            try (Descriptor file = shell.open("file")) {
+                assertTrue(file.lock(true, FileLock.Type.EXCLUSIVE, false));
+                Thread.startVirtualThread(
+                        () -> got.complete(other.lock(true, FileLock.Type.EXCLUSIVE, true)));
+                VirtualTime.sleep(S);
+                run.faults().crash(first(run), 6 * S);
+                VirtualTime.sleep(20 * S);
+                assertFalse(got.isDone());
+                file.write(0, bytes("y"), false);
+            }
+            assertTrue(got.join());
+        }
+    }
+
+    @Scene("programs=0 level=2")
+    void aModifiedPageAndADelegatedLockSurviveACrash(Simulation run) {
+        var shell = MountShell.on(run, 1);
+        shell.append("file", "x".repeat(4096));
+        VirtualTime.sleep(10 * S);
+        try (Descriptor file = shell.open("file")) {
+            assertTrue(file.lock(false, FileLock.Type.SHARED, false));
+            file.store(0, page -> page[0] = 'y');
+            run.faults().crash(first(run));
+            file.fsync(false);
+            try (Descriptor other = MountShell.on(run, 2).open("file")) {
+                assertFalse(other.lock(false, FileLock.Type.EXCLUSIVE, false));
+                assertEquals('y', other.read(0, 1)[0]);
+            }
+        }
+    }
+
+    /** The lock protects the log, as that of an idle SQLite connection does. */
+    @Scene("programs=0 dirty-ms=3000 level=2")
+    void aLockIsLostWithTheChangesOfAFileThatItsHolderHasOpen(Simulation run) {
+        var idle = MountShell.on(run, 1);
+        idle.append("lock", "x");
+        idle.append("log", "old");
+        VirtualTime.sleep(10 * S);
+        try (Descriptor lock = idle.open("lock");
+                Descriptor log = idle.open("log")) {
+            assertTrue(lock.lock(false, FileLock.Type.SHARED, false));
+            try (Descriptor writer = MountShell.on(run, 1).open("log")) {
+                writer.write(0, bytes("new"), false);
+            }
+            run.faults().crash(first(run));
+            assertThrows(FailedCall.class, () -> lock.lock(false, FileLock.Type.EXCLUSIVE, false));
+            assertThrows(FailedCall.class, () -> log.fsync(false));
+        } catch (FailedCall e) {
+            assertEquals(Errno.EIO, e.errno()); // From close(2) of the locked file.
+        }
+    }
+
+    /** The mount is cut off until the other host has broken its lease and its lock. */
+    @Scene("programs=0 level=2")
+    void whatAnotherHostHasTakenIsNotInherited(Simulation run) {
+        var shell = MountShell.on(run, 1);
+        shell.append("locked", "x");
+        shell.append("mapped", "x".repeat(4096));
+        VirtualTime.sleep(10 * S);
+        Descriptor locked = shell.open("locked");
+        Descriptor mapped = MountShell.on(run, 1).open("mapped");
+        assertTrue(locked.lock(true, FileLock.Type.EXCLUSIVE, false));
+        mapped.store(0, page -> page[0] = 'y');
+        Thread crash;
+        try (var _ = run.faults().begin(FaultKind.ISOLATE, first(run));
+                Descriptor lock = MountShell.on(run, 2).open("locked");
+                Descriptor file = MountShell.on(run, 2).open("mapped")) {
+            crash = Thread.startVirtualThread(() -> run.faults().crash(first(run)));
+            assertTrue(lock.lock(true, FileLock.Type.EXCLUSIVE, true));
+            file.write(0, bytes("z"), false);
+            file.fsync(false);
+        }
+        VirtualTime.await(120 * S, () -> !crash.isAlive());
+        assertThrows(FailedCall.class, () -> locked.write(0, bytes("y"), false));
+        assertThrows(FailedCall.class, () -> mapped.fsync(false));
+        assertEquals('z', MountShell.on(run, 2).text("mapped").charAt(0));
+        for (Descriptor file : List.of(locked, mapped)) {
+            try {
+                file.close();
+            } catch (FailedCall e) {
+                assertEquals(Errno.EIO, e.errno());
+            }
         }
     }
 

@@ -351,6 +351,13 @@ public final class LeaseDriver implements LeaseEffects {
         drain();
     }
 
+    /** See {@link LeaseTable#onInherit}. */
+    public @Nullable LeaseState inherit(SessionId old, SessionId heir, InodeId inode) {
+        LeaseState state = table.onInherit(old, heir, inode, clock.nanoTime(), this);
+        drain();
+        return state;
+    }
+
     public void evictNow(SessionId session, String why) {
         table.onEvict(session, why, clock.nanoTime(), this);
         drain();

@@ -1,5 +1,6 @@
 package org.keelfs.metadata.service;
 
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -14,6 +15,7 @@ import org.keelfs.base.ThrottledLog;
 import org.keelfs.metadata.gc.RemovalDriver;
 import org.keelfs.metadata.layout.rules.Epochs;
 import org.keelfs.metadata.lease.LeaseDriver;
+import org.keelfs.metadata.lease.table.LeaseState;
 import org.keelfs.metadata.lease.table.LeaseTable;
 import org.keelfs.metadata.lock.LockDriver;
 import org.keelfs.metadata.log.MetadataLog;
@@ -31,6 +33,8 @@ import org.keelfs.namespace.Evicted;
 import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.proto.MetadataProto.Estate;
+import org.keelfs.wire.proto.MetadataProto.InheritedEstate;
 import org.keelfs.wire.proto.MetadataProto.MountReport;
 import org.keelfs.wire.proto.MetadataProto.Recall;
 import org.keelfs.wire.proto.MetadataProto.RecallRequest;
@@ -121,17 +125,46 @@ public final class SessionEnds implements LeaseDriver.Port {
     }
 
     /**
-     * Notes that the mount of this session has restarted. The caller evicts the session, and the
-     * returned future completes when the end of the session is recorded.
-     *
-     * @param open whether the session was open until now. The process of a session that is already
-     *     ending may still be alive.
+     * Evicts the sessions of a mount that has started again, unless they have ended. The returned
+     * future completes when their ends are recorded.
      */
-    CompletableFuture<Void> onReplaced(SessionId id, boolean open) {
-        if (open) {
-            replaced.add(id);
+    CompletableFuture<Void> replace(List<Session> before, LeaseDriver leases) {
+        List<CompletableFuture<Void>> gone = new ArrayList<>();
+        for (Session old : before) {
+            if (sessions.find(old.id()) == null) {
+                continue;
+            }
+            // The process of a session that is already ending may still be alive.
+            if (table.isActive(old.id())) {
+                replaced.add(old.id());
+            }
+            gone.add(ending.computeIfAbsent(old.id(), _ -> new CompletableFuture<>()));
+            leases.evictNow(old.id(), "its mount has started again");
         }
-        return ending.computeIfAbsent(id, _ -> new CompletableFuture<>());
+        return CompletableFuture.allOf(gone.toArray(CompletableFuture<?>[]::new));
+    }
+
+    /**
+     * Moves file locks and WRITE leases from the earlier sessions of a mount to its new one, after
+     * a crash of its process. The caller must {@link #replace} those sessions in the same task.
+     */
+    InheritedEstate passOn(Estate estate, List<Session> before, Session heir, LeaseDriver leases) {
+        var inherited = InheritedEstate.newBuilder();
+        for (Session old : before) {
+            if (old.volume() != heir.volume() || !heir.privileges().includes(old.privileges())) {
+                continue;
+            }
+            estate.getLocksList().stream()
+                    .filter(claim -> locks.inherit(old.id(), heir.id(), claim))
+                    .forEach(claim -> inherited.addLocked(claim.getInode()));
+            for (long inode : estate.getWrittenList()) {
+                if (leases.inherit(old.id(), heir.id(), new InodeId(inode))
+                        instanceof LeaseState lease) {
+                    inherited.addLeases(Wire.encode(lease));
+                }
+            }
+        }
+        return inherited.build();
     }
 
     /**

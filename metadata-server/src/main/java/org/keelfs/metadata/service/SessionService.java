@@ -1,7 +1,6 @@
 package org.keelfs.metadata.service;
 
 import com.google.protobuf.ByteString;
-import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -42,6 +41,7 @@ import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.PrivilegesCodec;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionReply;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
+import org.keelfs.wire.proto.MetadataProto.InheritedEstate;
 import org.keelfs.wire.proto.MetadataProto.MountReport;
 import org.keelfs.wire.proto.MetadataProto.NewestKeys;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
@@ -206,32 +206,38 @@ public final class SessionService {
     }
 
     private void replace(RpcRequest rpc, OpenSessionRequest request, List<Session> before) {
-        List<CompletableFuture<Void>> gone = new ArrayList<>();
-        for (Session old : before) {
-            if (sessions.find(old.id()) == null) {
-                continue; // The session has ended during the check.
-            }
-            gone.add(ends.onReplaced(old.id(), leases.table().isActive(old.id())));
-            leases.evictNow(old.id(), "its mount has started again");
-        }
+        // The old sessions normally end first, which frees their slots. They can only pass on
+        // their locks and leases to a session that already exists.
+        boolean inherits = request.hasEstate() && sessions.hasSlot(rpc.peer().subject());
         var _ =
-                CompletableFuture.allOf(gone.toArray(CompletableFuture<?>[]::new))
+                ends.replace(inherits ? List.of() : before, leases)
                         .thenComposeAsync(_ -> record(rpc, request), executor)
-                        .whenCompleteAsync(
-                                (opened, failure) -> {
-                                    if (failure == null) {
-                                        onOpened(rpc, opened);
-                                    } else if (Futures.cause(failure) instanceof FsException e) {
-                                        rpc.reply(
-                                                OpenSessionReply.newBuilder()
-                                                        .setErrno(e.errno().number())
-                                                        .setMessage(String.valueOf(e.getMessage()))
-                                                        .build());
-                                    } else {
-                                        CallReplies.fail(rpc, failure);
-                                    }
+                        .thenComposeAsync(
+                                opened -> {
+                                    Session session = admit(rpc, opened);
+                                    InheritedEstate inherited =
+                                            ends.passOn(
+                                                    request.getEstate(), before, session, leases);
+                                    return ends.replace(before, leases)
+                                            .thenAcceptAsync(
+                                                    _ -> reply(rpc, opened, session, inherited),
+                                                    executor);
                                 },
-                                executor);
+                                executor)
+                        .exceptionallyAsync(failure -> refuse(rpc, failure), executor);
+    }
+
+    private static @Nullable Void refuse(RpcRequest rpc, Throwable failure) {
+        if (Futures.cause(failure) instanceof FsException e) {
+            rpc.reply(
+                    OpenSessionReply.newBuilder()
+                            .setErrno(e.errno().number())
+                            .setMessage(String.valueOf(e.getMessage()))
+                            .build());
+        } else {
+            CallReplies.fail(rpc, failure);
+        }
+        return null;
     }
 
     private CompletableFuture<OpenSessionTransaction.NewSession> record(
@@ -278,7 +284,7 @@ public final class SessionService {
         }
     }
 
-    private void onOpened(RpcRequest rpc, OpenSessionTransaction.NewSession opened) {
+    private Session admit(RpcRequest rpc, OpenSessionTransaction.NewSession opened) {
         SessionId id = opened.session().id();
         leases.open(id);
         if (opened.session().privileges().isUnprivileged()) {
@@ -291,8 +297,7 @@ public final class SessionService {
             // The permissions changed after the session's row was written, and the scan for
             // sessions that lost permissions may already have finished.
             leases.evictNow(id, "it has lost a permission");
-            rpc.fail(RpcStatus.BUSY, "the permissions have just changed");
-            return;
+            throw new RpcException(RpcStatus.BUSY, "the permissions have just changed");
         }
         attach(session, rpc.peer());
         String more = limited.admit(List.of("opened", rpc.peer().subject()));
@@ -305,12 +310,21 @@ public final class SessionService {
                     opened.volume().name(),
                     more);
         }
+        return session;
+    }
+
+    private void reply(
+            RpcRequest rpc,
+            OpenSessionTransaction.NewSession opened,
+            Session session,
+            InheritedEstate inherited) {
         NewestKeys keys = newestKeys(rpc, session, 0);
         // The mount installs these keys before it uses the session.
         session.onKeys(keys.getGeneration(), clock.nanoTime());
         rpc.reply(
                 OpenSessionReply.newBuilder()
-                        .setSession(id.value())
+                        .setSession(session.id().value())
+                        .setInherited(inherited)
                         .setKeys(keys)
                         .setLeaseTermMs(terms.leaseTermMs())
                         .setDiskFull(disk.isFull())

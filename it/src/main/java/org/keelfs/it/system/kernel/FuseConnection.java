@@ -68,7 +68,7 @@ public final class FuseConnection {
                 return (flags & OpenFlags.TRUNCATE) != 0;
             }
             return !name.matches(
-                    "lookup|get.*|permission|statfs|lseek|opendir|read.*|release.*|flush|f?sync.*|setlkw?");
+                    "lookup|get.*|permission|statfs|lseek|opendir|read.*|release.*|flush|f?sync.*|setlkw?|writepage");
         }
 
         /** Whether the request waits for a file lock, which may legitimately take any time. */

@@ -278,6 +278,12 @@ final class LeaseQueues {
         List.copyOf(session.direct).stream().map(session.leases::get).forEach(this::breakLease);
     }
 
+    /** Gives a WRITE lease to another session, ahead of all waiting requests. */
+    HeldLease passOn(HeldLease lease, LeaseSession heir) {
+        breakLease(lease);
+        return hold(heir, lease.object, LeaseMode.WRITE);
+    }
+
     void dropAll(LeaseSession session) {
         List.copyOf(session.leases.values()).forEach(this::breakLease);
     }

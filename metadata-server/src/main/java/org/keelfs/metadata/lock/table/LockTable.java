@@ -461,6 +461,41 @@ public final class LockTable {
 
     // ---- ending ----
 
+    /**
+     * Passes the locks of an inode from the session of a crashed process to that of its successor,
+     * so that no waiting request gets them. The old session loses its other locks on the inode.
+     *
+     * @param locks what the applications hold, as locks of the new session
+     * @return false, without any change, unless the old session has all these locks or their
+     *     delegation
+     */
+    public boolean onInherit(
+            SessionId old,
+            SessionId heir,
+            InodeId id,
+            List<RangeLock> locks,
+            long nowNs,
+            LockEffects out) {
+        if (!(inodes.get(id) instanceof Inode inode)) {
+            return false;
+        }
+        InodeLocks table = waits.locks(id);
+        boolean isHeld =
+                old.equals(delegatedTo(id))
+                        || locks.stream().allMatch(lock -> table.holds(lock.in(old)));
+        if (!isHeld || !hasCapacity(heir, new LockOp.Reclaim(locks, false), true)) {
+            return false;
+        }
+        if (session(heir).inodes.add(id)) {
+            memory.takeAnyway(session(heir).holder, INODE_BYTES);
+        }
+        inode.answered.put(heir, new Answered(0, LockResult.of(Status.STALE)));
+        waits.steps.beginInput();
+        locks.forEach(table::put);
+        release(old, id, inode, nowNs, out);
+        return true;
+    }
+
     /** The lease table has ended the session. Its locks go to the waiting requests. */
     public void onSessionEnd(SessionId session, LockEffects out) {
         waits.steps.beginInput();

@@ -59,7 +59,11 @@ final class LockWaits {
     }
 
     InodeLocks locks(InodeId inode) {
-        return inodes.computeIfAbsent(inode, _ -> new InodeLocks(counts, steps));
+        return inodes.computeIfAbsent(inode, _ -> new InodeLocks(this::count, steps));
+    }
+
+    private void count(RangeLock range, int change) {
+        counts.accept(range.owner().session(), change);
     }
 
     int waitCount() {
@@ -71,7 +75,7 @@ final class LockWaits {
         InodeLocks locks = inodes.remove(inode);
         Invariant.check(locks == null || !locks.hasWaits(), "dropped an inode that is waited for");
         if (locks != null) {
-            locks.held().forEach(lock -> counts.accept(lock.owner().session(), -1));
+            locks.held().forEach(lock -> count(lock, -1));
         }
     }
 
