@@ -216,7 +216,8 @@ final class BackupTest {
 
     @Test
     void aRestoreFromASnapshotUndoesAWriteThatLeftNoMtime() {
-        try (Cluster cluster = builder().start(directory.resolve("run"))) {
+        try (Cluster cluster =
+                builder().setting("restart", "false").start(directory.resolve("run"))) {
             write(cluster, "old");
             cluster.admin("snapshot", "create", "good").orThrow();
             // O_RDWR | O_DSYNC. A close would send the mtime.
