@@ -237,6 +237,8 @@ final class LostChanges implements ReplayTarget {
                     if (state.errors.count() > errorsBefore) {
                         onLost.accept(state.inode);
                     }
+                    // Until now, the kernel would have kept these pages through another crash.
+                    var _ = parts.data().flushTogether(List.of(state.inode));
                 });
     }
 

@@ -175,7 +175,7 @@ final class MountTakeoverTest {
                 db.execute("insert into t values (2)")
                 END
                 await '[ -e created ]'; flock $B/lock touch far & far=$!; $KEELFS sync $A; touch synced
-                await '[ -e ready ]'; sleep 2; crash; ls $A >/dev/null; crash; sleep 14
+                await '[ -e ready ]'; sleep 2; crash; ls $A >/dev/null; sleep 3; crash; sleep 14
                 [ ! -e far ]; exits 1 flock -n $A/lock true; touch go; wait $idle; wait $far
                 is "$(sqlite3 $B/db 'select sum(n) from t')" 3; exits 0 $KEELFS sync $A
                 """);
