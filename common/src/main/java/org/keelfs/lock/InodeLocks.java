@@ -136,6 +136,32 @@ public final class InodeLocks {
                 && at.getValue().exclusive() == wanted.exclusive();
     }
 
+    /** Whether the owner holds the whole range, in this type or exclusively. */
+    public boolean covers(RangeLock wanted) {
+        if (wanted.exclusive() || holds(wanted)) {
+            return holds(wanted);
+        }
+        long missing = wanted.end() - wanted.start();
+        for (RangeLock part : held(wanted)) {
+            missing -= part.end() - part.start() + 1;
+        }
+        return missing == -1;
+    }
+
+    /**
+     * Removes what a request for this lock releases, whether it is granted or not: the old lock of
+     * a flock(2) conversion, and the exclusiveness of a range that is to become shared.
+     */
+    public void beginConversion(RangeLock wanted) {
+        if (wanted.owner().kind() == LockKind.FLOCK && !holds(wanted)) {
+            remove(wanted.owner());
+        } else if (!wanted.exclusive()) {
+            for (RangeLock old : held(wanted)) {
+                put(new RangeLock(old.owner(), false, old.start(), old.end(), old.process()));
+            }
+        }
+    }
+
     /** Whether the owner of this range holds any byte of it. */
     public boolean holdsAny(RangeLock range) {
         TreeMap<Long, RangeLock> ranges = held.get(range.owner());

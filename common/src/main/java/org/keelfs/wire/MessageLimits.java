@@ -31,7 +31,7 @@ public final class MessageLimits {
     public static final int RESUMED_MAX = 32_768;
 
     /** Files whose locks, or whose WRITE lease, a mount can keep when its process crashes. */
-    public static final int ESTATE_FILES_MAX = 16_384;
+    public static final int ESTATE_FILES_MAX = 8_192;
 
     /** The size of the encoded locks of those files, which is enough for about 60,000 ranges. */
     public static final int ESTATE_LOCK_BYTES_MAX = 3_000_000;

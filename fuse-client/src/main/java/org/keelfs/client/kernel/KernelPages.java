@@ -50,6 +50,9 @@ public final class KernelPages {
 
     private volatile boolean mapped;
 
+    /** Whether a process that has crashed may have left mapped pages, until they are dropped. */
+    public volatile boolean areInherited;
+
     /**
      * Whether the kernel has written back a mapped page since the file was opened. If so, it must
      * not cache attributes, because an older GETATTR reply could overtake the end of a write-back.
@@ -112,11 +115,13 @@ public final class KernelPages {
     }
 
     /**
-     * Records that an application has mapped the file, which is inferred from a page being filled
-     * although no handle is cached.
+     * Notes that the kernel reads or writes a page. If there is no cached handle, an application
+     * must have mapped the file.
      */
-    public void onMapped() {
-        mapped = true;
+    public void onPageUsed() {
+        if (cachedHandles == 0) {
+            mapped = true;
+        }
     }
 
     /** Takes over what the previous process of this mount knew of the pages. */
@@ -126,12 +131,12 @@ public final class KernelPages {
     }
 
     public boolean areMapped() {
-        return mapped;
+        return mapped || areInherited;
     }
 
     /** Whether the kernel may have pages of the file, now or soon. */
     public boolean mayExist() {
-        return mapped || cachedHandles > 0;
+        return areMapped() || cachedHandles > 0;
     }
 
     /** Whether more than one handle uses the kernel's pages. */

@@ -101,7 +101,7 @@ final class LockCalls {
                             : new Sent(op, session.id(), List.of());
             sent.sequence = sequence.incrementAndGet();
             s.lastSequence = sent.sequence;
-            s.sent = sent;
+            s.setSent(sent);
             boolean _ = s.pendingOps.remove(op);
             if (op instanceof LockOp.Unlock unlock) {
                 // From now on no application may rely on this lock.
@@ -126,7 +126,7 @@ final class LockCalls {
             LockReply reply = call(s.inode, sent.session, sent);
             synchronized (s) {
                 if (!isCurrent(sent.session)) {
-                    s.sent = s.sent == sent ? null : s.sent;
+                    s.setSent(s.sent == sent ? null : s.sent);
                     return null;
                 }
                 LockResult answer = reply == null ? null : LockCodec.decode(reply);
@@ -135,7 +135,7 @@ final class LockCalls {
                         && answer.status() != Status.STALE
                         && reply.getServerIncarnation() == session.serverIncarnation()) {
                     note(s, sent.op, answer);
-                    s.sent = null;
+                    s.setSent(null);
                     return answer;
                 }
                 // The server has not done this, or has restarted since and forgotten it.

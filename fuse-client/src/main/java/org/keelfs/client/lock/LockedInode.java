@@ -15,11 +15,13 @@ import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.client.api.Job;
 import org.keelfs.client.lock.LockHolders.Holder;
+import org.keelfs.client.restart.Fact;
 import org.keelfs.client.restart.Fact.HeldLock;
 import org.keelfs.client.restart.Fact.LockedRange;
+import org.keelfs.client.restart.Fact.PendingLock;
+import org.keelfs.client.restart.Fact.RecentLock;
 import org.keelfs.client.restart.MountRecord;
 import org.keelfs.lock.InodeLocks;
-import org.keelfs.lock.LockKind;
 import org.keelfs.lock.LockOp;
 import org.keelfs.lock.LockOwner;
 import org.keelfs.lock.RangeLock;
@@ -115,7 +117,7 @@ final class LockedInode {
     private final MountRecord record;
 
     /** What the {@link #record} has of this inode. */
-    private final Set<HeldLock> recorded = new HashSet<>();
+    private final Set<Fact> recorded = new HashSet<>();
 
     /**
      * Creates the state of an inode without locks.
@@ -150,6 +152,7 @@ final class LockedInode {
             if (isIdle()) {
                 forgotten = true;
                 table.remove(inode, this);
+                updateRecord();
             }
         }
         requestLock.unlock();
@@ -177,21 +180,32 @@ final class LockedInode {
         updateRecord();
     }
 
-    private void updateRecord() {
+    /** Sets or clears the request that has had no reply. */
+    void setSent(@Nullable Sent request) {
+        sent = request;
+        updateRecord();
+    }
+
+    /** Records the holders and the request in flight. The ranges are recorded as they change. */
+    void updateRecord() {
         if (!record.isKept()) {
             return;
         }
-        Set<HeldLock> held = new HashSet<>();
+        Set<Fact> held = new HashSet<>();
+        holders.released().forEach(lock -> held.add(new RecentLock(inode, lock.job().id())));
+        if (sent != null && sent.op instanceof LockOp.Lock lock) {
+            held.add(new PendingLock(inode, lock.range()));
+        }
         forEachHolder(
                 (handle, owner, holder) ->
                         held.add(new HeldLock(handle, holder.job().id(), owner)));
-        for (HeldLock lock : held) {
+        for (Fact lock : held) {
             if (recorded.add(lock)) {
                 record.add(lock);
             }
         }
         for (var old = recorded.iterator(); old.hasNext(); ) {
-            HeldLock lock = old.next();
+            Fact lock = old.next();
             if (!held.contains(lock)) {
                 record.remove(lock);
                 old.remove();
@@ -378,18 +392,9 @@ final class LockedInode {
         if (sent == null || !(sent.op instanceof LockOp.Lock lock)) {
             return own.held();
         }
-        RangeLock wanted = lock.range();
         var certain = new InodeLocks();
         own.held().forEach(certain::put);
-        if (wanted.owner().kind() == LockKind.FLOCK && !certain.holds(wanted)) {
-            certain.remove(wanted.owner());
-        } else if (!wanted.exclusive()) {
-            for (RangeLock held : own.held(wanted)) {
-                certain.put(
-                        new RangeLock(
-                                held.owner(), false, held.start(), held.end(), held.process()));
-            }
-        }
+        certain.beginConversion(lock.range());
         return certain.held();
     }
 
@@ -421,8 +426,7 @@ final class LockedInode {
         endDelegation();
         own.held().forEach(own::remove);
         byHandle.clear();
-        updateRecord();
-        sent = null;
+        setSent(null);
         pendingOps.clear();
         waiters.values().forEach(Waiter::wakeToAskAgain);
     }

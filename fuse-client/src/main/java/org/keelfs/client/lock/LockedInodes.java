@@ -409,6 +409,9 @@ public final class LockedInodes {
     public void sweep() {
         for (LockedInode s : inodes.values()) {
             var _ = barrier.unsaved(s);
+            synchronized (s) {
+                s.updateRecord();
+            }
             forgetIfIdle(s);
         }
     }

@@ -9,6 +9,7 @@ import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.client.restart.Fact.HeldLock;
 import org.keelfs.client.restart.Fact.LockedRange;
+import org.keelfs.client.restart.Fact.PendingLock;
 import org.keelfs.client.restart.MountRecord.Facts;
 import org.keelfs.lock.InodeLocks;
 import org.keelfs.lock.RangeLock;
@@ -21,8 +22,10 @@ import org.keelfs.model.SessionId;
  *
  * @param recorded the locked ranges, in the sessions in which they were recorded. The ranges of a
  *     call that was in progress may overlap.
+ * @param pending the requests to which the server had not replied
  */
-public record RecordedLocks(InodeId inode, List<HeldLock> holders, List<RangeLock> recorded) {
+public record RecordedLocks(
+        InodeId inode, List<HeldLock> holders, List<RangeLock> recorded, List<RangeLock> pending) {
     /**
      * Collects the locks of all inodes that have a holder.
      *
@@ -34,7 +37,12 @@ public record RecordedLocks(InodeId inode, List<HeldLock> holders, List<RangeLoc
             if (inodeOf.apply(holder.handle()) instanceof InodeId inode) {
                 all.computeIfAbsent(
                                 inode,
-                                _ -> new RecordedLocks(inode, new ArrayList<>(), new ArrayList<>()))
+                                _ ->
+                                        new RecordedLocks(
+                                                inode,
+                                                new ArrayList<>(),
+                                                new ArrayList<>(),
+                                                new ArrayList<>()))
                         .holders
                         .add(holder);
             }
@@ -47,18 +55,29 @@ public record RecordedLocks(InodeId inode, List<HeldLock> holders, List<RangeLoc
                 locks.recorded.add(range.lock());
             }
         }
-        return all.values().stream().filter(locks -> !locks.recorded.isEmpty()).toList();
+        for (PendingLock request : facts.of(PendingLock.class).toList()) {
+            if (all.get(request.inode()) instanceof RecordedLocks locks) {
+                locks.pending.add(request.lock());
+            }
+        }
+        return all.values().stream().filter(locks -> !locks.ranges().isEmpty()).toList();
+    }
+
+    /** The locks that applications can rely on, as those of one of the recorded sessions. */
+    public List<RangeLock> ranges() {
+        return ranges(holders.getFirst().owner().session());
     }
 
     /**
-     * The locks as those of one session, without overlaps. Where a byte was being converted, it
-     * counts as exclusive until the kernel repeats the conversion.
+     * The locks that applications can rely on, as those of this session. A byte that was being
+     * converted counts as shared until the kernel repeats the conversion.
      */
-    public List<RangeLock> ranges(SessionId session) {
+    List<RangeLock> ranges(SessionId session) {
         var merged = new InodeLocks();
         recorded.stream()
-                .sorted(Comparator.comparing(RangeLock::exclusive))
+                .sorted(Comparator.comparing(RangeLock::exclusive).reversed())
                 .forEach(lock -> merged.put(lock.in(session)));
+        pending.forEach(lock -> merged.beginConversion(lock.in(session)));
         return merged.held();
     }
 }

@@ -1,6 +1,7 @@
 package org.keelfs.client.meta;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import java.time.Duration;
 import java.util.List;
@@ -22,7 +23,6 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.base.TransferProgress;
-import org.keelfs.model.SessionId;
 import org.keelfs.model.SessionPrivileges;
 import org.keelfs.rpc.Rpc;
 import org.keelfs.rpc.RpcCaller;
@@ -568,11 +568,11 @@ public final class MetadataSession implements AutoCloseable {
     }
 
     /**
-     * Renews the session of a crashed process once, so that the server does not give its locks to
-     * another host before {@link #replaceSession}. Never waits, and ignores a failure.
+     * Renews the session of a crashed process once, so that the server does not suspend it before
+     * {@link #replaceSession}. Never waits, and ignores a failure.
      */
-    public void renewFormer(SessionId former) {
-        var request = RenewRequest.newBuilder().setSession(former.value()).setAside(true).build();
+    public void renewCrashed(byte[] mountId) {
+        var request = current().renewal(0).setCrashedMountId(ByteString.copyFrom(mountId)).build();
         var _ = rpc.call(Rpcs.RENEW, request, RENEW_ATTEMPT_MS);
     }
 

@@ -133,7 +133,7 @@ public final class SessionTakeover {
                         lostBefore));
         CrashRecovery recovery = inheritance.afterCrash(facts, self);
 
-        recovery.lockSessions().forEach(parts.session()::renewFormer);
+        parts.session().renewCrashed(parts.identity().id());
         inheritance.pinOpenFiles();
         Poll.pause(parts.session().kernelTerm().minusNanos(System.nanoTime() - diedNs));
         long trial = parts.session().id();
@@ -143,16 +143,20 @@ public final class SessionTakeover {
 
         // Until now, another crash would have repeated this takeover with the same facts.
         Map<InodeId, Long> damaged = recovery.damaged();
-        countLost(damaged.size(), diedMs);
+        if (!damaged.isEmpty()) {
+            countLost(damaged.size(), diedMs);
+        }
         record.forgetInherited();
         onLost.accept(damaged);
-        recovery.dropPages(
-                inode -> {
-                    if (!damaged.containsKey(inode)) {
-                        countLost(1, diedMs);
-                        onLost.accept(Map.of(inode, 0L));
-                    }
-                });
+        var _ =
+                recovery.dropPages(
+                                inode -> {
+                                    if (!damaged.containsKey(inode)) {
+                                        countLost(1, diedMs);
+                                        onLost.accept(Map.of(inode, 0L));
+                                    }
+                                })
+                        .thenRun(() -> countLost(0, diedMs));
     }
 
     private synchronized void countLost(int files, long diedMs) {

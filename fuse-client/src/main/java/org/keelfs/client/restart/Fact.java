@@ -55,6 +55,12 @@ public sealed interface Fact {
     /** A locked range of a file. */
     record LockedRange(InodeId inode, RangeLock lock) implements Fact {}
 
+    /** The server has been asked for this lock, and may have converted its owner's old one. */
+    record PendingLock(InodeId inode, RangeLock lock) implements Fact {}
+
+    /** A job has released a lock of this file, and what it has changed under it may be unsaved. */
+    record RecentLock(InodeId inode, int job) implements Fact {}
+
     /** The kernel may have pages of this file that are older than the mount's lease on it. */
     record StalePages(InodeId inode) implements Fact {}
 

@@ -12,7 +12,9 @@ import org.keelfs.client.restart.Fact.LockedRange;
 import org.keelfs.client.restart.Fact.LostData;
 import org.keelfs.client.restart.Fact.LostLock;
 import org.keelfs.client.restart.Fact.OpenHandle;
+import org.keelfs.client.restart.Fact.PendingLock;
 import org.keelfs.client.restart.Fact.QueuedChange;
+import org.keelfs.client.restart.Fact.RecentLock;
 import org.keelfs.client.restart.Fact.ServingProcess;
 import org.keelfs.client.restart.Fact.StalePages;
 import org.keelfs.client.restart.Fact.StartedBy;
@@ -84,19 +86,28 @@ final class FactCodec {
             case StartedBy f -> new long[] {12, f.process(), f.job()};
             case JobStop f -> new long[] {13, f.job(), f.handle()};
             case LostData f -> new long[] {14, f.job(), f.process(), f.inode().value()};
-            case LockedRange(InodeId inode, RangeLock lock) ->
-                    new long[] {
-                        15,
-                        inode.value(),
-                        lock.owner().session().value(),
-                        flags(lock.owner()) | (lock.exclusive() ? EXCLUSIVE : 0),
-                        lock.owner().number(),
-                        lock.start(),
-                        lock.end(),
-                        lock.process()
-                    };
+            case LockedRange f -> encode(15, f.inode(), f.lock());
             case StalePages f -> new long[] {16, f.inode().value()};
+            case PendingLock f -> encode(17, f.inode(), f.lock());
+            case RecentLock f -> new long[] {18, f.inode().value(), f.job()};
         };
+    }
+
+    private static long[] encode(int kind, InodeId inode, RangeLock lock) {
+        return new long[] {
+            kind,
+            inode.value(),
+            lock.owner().session().value(),
+            flags(lock.owner()) | (lock.exclusive() ? EXCLUSIVE : 0),
+            lock.owner().number(),
+            lock.start(),
+            lock.end(),
+            lock.process()
+        };
+    }
+
+    private static RangeLock lock(long[] w) {
+        return new RangeLock(owner(w[2], w[3], w[4]), (w[3] & EXCLUSIVE) != 0, w[5], w[6], w[7]);
     }
 
     private static long flags(LockOwner owner) {
@@ -138,16 +149,10 @@ final class FactCodec {
             case 12 -> new StartedBy((int) w[1], (int) w[2]);
             case 13 -> new JobStop((int) w[1], w[2]);
             case 14 -> new LostData((int) w[1], (int) w[2], new InodeId(w[3]));
-            case 15 ->
-                    new LockedRange(
-                            new InodeId(w[1]),
-                            new RangeLock(
-                                    owner(w[2], w[3], w[4]),
-                                    (w[3] & EXCLUSIVE) != 0,
-                                    w[5],
-                                    w[6],
-                                    w[7]));
+            case 15 -> new LockedRange(new InodeId(w[1]), lock(w));
             case 16 -> new StalePages(new InodeId(w[1]));
+            case 17 -> new PendingLock(new InodeId(w[1]), lock(w));
+            case 18 -> new RecentLock(new InodeId(w[1]), (int) w[2]);
             default ->
                     throw new FsException(
                             Errno.EINVAL,

@@ -1,15 +1,17 @@
 package org.keelfs.client.vfs;
 
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
+import java.util.function.IntPredicate;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
-import java.util.stream.Gatherers;
 import java.util.stream.Stream;
 import org.keelfs.client.api.Job;
 import org.keelfs.client.inode.FileState;
@@ -21,6 +23,7 @@ import org.keelfs.client.restart.Fact.HeldLock;
 import org.keelfs.client.restart.Fact.LostLock;
 import org.keelfs.client.restart.Fact.OpenHandle;
 import org.keelfs.client.restart.Fact.QueuedChange;
+import org.keelfs.client.restart.Fact.RecentLock;
 import org.keelfs.client.restart.Fact.StalePages;
 import org.keelfs.client.restart.Fact.UnsavedWrite;
 import org.keelfs.client.restart.MountRecord.Facts;
@@ -30,7 +33,7 @@ import org.keelfs.wire.LockCodec;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.Estate;
 import org.keelfs.wire.proto.MetadataProto.EstateLocks;
-import org.keelfs.wire.proto.MetadataProto.LeaseGrant;
+import org.keelfs.wire.proto.MetadataProto.InheritedLease;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
 
 /**
@@ -40,9 +43,6 @@ import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
  * from the old session to the new one. Confined to the thread that takes the mount over.
  */
 public final class CrashRecovery {
-    /** Maximum number of leases in one ACQUIRE_LEASES. */
-    private static final int TOGETHER_MAX = 512;
-
     private final VfsParts parts;
     private final Resumption resumption;
     private final Jobs jobs;
@@ -54,9 +54,7 @@ public final class CrashRecovery {
     private final List<RecordedLocks> claimed = new ArrayList<>();
 
     /** The files whose modified pages may be written back, if the server still has their lease. */
-    private final List<InodeId> written;
-
-    private List<LeaseGrant> inheritedLeases = List.of();
+    private final List<InodeId> written = new ArrayList<>();
 
     /**
      * Gives up the locks that must not continue.
@@ -76,17 +74,16 @@ public final class CrashRecovery {
         this.jobOf = jobOf;
         this.damaged = damaged;
         this.open = parts.states().all().stream().filter(state -> state.handles.isOpen()).toList();
-        Set<InodeId> stale =
-                facts.of(StalePages.class).map(StalePages::inode).collect(Collectors.toSet());
-        this.written =
-                open.stream()
-                        .filter(state -> state.handles.isOpenForWriting())
-                        .map(state -> state.inode)
-                        .filter(inode -> !damaged.containsKey(inode) && !stale.contains(inode))
-                        .limit(MessageLimits.ESTATE_FILES_MAX)
-                        .toList();
+        Set<InodeId> doubtful = new HashSet<>(damaged.keySet());
+        facts.of(StalePages.class).forEach(stale -> doubtful.add(stale.inode()));
+        for (FileState state : open) {
+            if (state.handles.isOpenForWriting() && !doubtful.contains(state.inode)) {
+                (written.size() < MessageLimits.ESTATE_FILES_MAX ? written : doubtful)
+                        .add(state.inode);
+            }
+        }
 
-        Predicate<HeldLock> mustStop = mustStop(facts);
+        Predicate<RecordedLocks> mustEnd = mustEnd(facts, doubtful);
         long bytes = 0;
         for (RecordedLocks locks :
                 RecordedLocks.of(
@@ -96,8 +93,7 @@ public final class CrashRecovery {
                                         ? file.inode
                                         : null)) {
             bytes += claim(locks).getSerializedSize();
-            if (damaged.containsKey(locks.inode())
-                    || locks.holders().stream().anyMatch(mustStop)
+            if (mustEnd.test(locks)
                     || claimed.size() == MessageLimits.ESTATE_FILES_MAX
                     || bytes > MessageLimits.ESTATE_LOCK_BYTES_MAX) {
                 lose(locks);
@@ -108,35 +104,47 @@ public final class CrashRecovery {
     }
 
     /**
-     * Returns a test of whether a holder may be relying on a lost change. A lock can protect any
-     * file, so that is the case if its job has made such a change, or has the changed file open. An
-     * idle SQLite connection, for example, would otherwise continue a log from which the last
-     * transactions of another process are missing.
+     * Returns a test of whether a holder of a file's locks may be relying on a lost change. A lock
+     * can protect any file, so that is the case if its job has made such a change, has the changed
+     * file open, or has got the lock from such a job. An idle SQLite connection, for example, would
+     * otherwise continue a log from which the last transactions of another process are missing.
+     *
+     * @param doubtful the inodes that have lost changes, or may be about to lose mapped pages
      */
-    private Predicate<HeldLock> mustStop(Facts facts) {
+    private Predicate<RecordedLocks> mustEnd(Facts facts, Set<InodeId> doubtful) {
         List<Job> affected =
                 Stream.of(
                                 facts.of(UnsavedWrite.class).map(UnsavedWrite::job),
                                 facts.of(QueuedChange.class).map(QueuedChange::job),
                                 facts.of(OpenHandle.class)
-                                        .filter(handle -> damaged.containsKey(handle.inode()))
+                                        .filter(handle -> doubtful.contains(handle.inode()))
                                         .map(OpenHandle::job))
                         .flatMap(ids -> ids)
                         .distinct()
                         .map(jobOf::apply)
                         .toList();
         Set<Long> lost = facts.of(LostLock.class).map(LostLock::handle).collect(Collectors.toSet());
-        return holder ->
-                lost.contains(holder.handle())
-                        || affected.stream()
-                                .anyMatch(job -> job.isWithin(jobOf.apply(holder.job())));
+        IntPredicate isAffected =
+                id -> affected.stream().anyMatch(job -> job.isWithin(jobOf.apply(id)));
+        Set<InodeId> releasedEarly =
+                facts.of(RecentLock.class)
+                        .filter(lock -> isAffected.test(lock.job()))
+                        .map(RecentLock::inode)
+                        .collect(Collectors.toSet());
+        return locks ->
+                doubtful.contains(locks.inode())
+                        || releasedEarly.contains(locks.inode())
+                        || locks.holders().stream()
+                                .anyMatch(
+                                        holder ->
+                                                lost.contains(holder.handle())
+                                                        || isAffected.test(holder.job()));
     }
 
     private static EstateLocks claim(RecordedLocks locks) {
-        SessionId any = locks.holders().getFirst().owner().session();
         return EstateLocks.newBuilder()
                 .setInode(locks.inode().value())
-                .setHeld(LockCodec.set(locks.ranges(any), false))
+                .setHeld(LockCodec.set(locks.ranges(), false))
                 .build();
     }
 
@@ -146,15 +154,6 @@ public final class CrashRecovery {
             jobs.onLockLost(jobOf.apply(holder.job()), holder.handle());
         }
         damaged.putIfAbsent(locks.inode(), 0L);
-    }
-
-    /** The sessions that hold the locks of {@link #estate}. There is rarely more than one. */
-    public List<SessionId> lockSessions() {
-        return claimed.stream()
-                .flatMap(locks -> locks.holders().stream())
-                .map(holder -> holder.owner().session())
-                .distinct()
-                .toList();
     }
 
     /** What the new session should get from the old one. */
@@ -179,9 +178,18 @@ public final class CrashRecovery {
                 lose(locks);
             }
         }
-        inheritedLeases = opened.getInherited().getLeasesList();
-        // If this process crashes too, its session's leases say nothing about the pages yet.
-        open.forEach(FileState::beginStalePages);
+        Map<Long, InheritedLease> leases = new HashMap<>();
+        opened.getInherited()
+                .getLeasesList()
+                .forEach(each -> leases.put(each.getLease().getInode(), each));
+        for (FileState state : open) {
+            if (leases.get(state.inode.value()) instanceof InheritedLease lease) {
+                state.pages.areInherited = true;
+                parts.reader().inherit(lease);
+            } else {
+                state.beginStalePages();
+            }
+        }
     }
 
     /** The inodes that have lost changes or locks, each with its directory or with 0. */
@@ -191,30 +199,15 @@ public final class CrashRecovery {
 
     /**
      * Begins to drop the kernel's pages of all open files. Modified pages are written back if the
-     * mount has held the file's WRITE lease without a gap, and are lost otherwise. Waits for the
-     * server, but not for the kernel.
+     * mount has inherited the file's WRITE lease, and are lost otherwise. Never waits.
      *
      * @param onLost receives each file that has lost a modified page, on another thread
+     * @return a future that completes when all losses are known
      */
-    public void dropPages(Consumer<InodeId> onLost) {
-        Set<InodeId> valid = new HashSet<>();
-        for (List<LeaseGrant> some :
-                inheritedLeases.stream().gather(Gatherers.windowFixed(TOGETHER_MAX)).toList()) {
-            parts.reader().acquireForWriting(some.stream().map(CrashRecovery::inodeOf).toList());
-            // A recall may have come first, in which case the mount has returned the lease.
-            some.stream().filter(this::isStillHeld).forEach(lease -> valid.add(inodeOf(lease)));
-        }
-        for (FileState state : open) {
-            resumption.lost().dropInheritedPages(state, valid.contains(state.inode), onLost);
-        }
-    }
-
-    private boolean isStillHeld(LeaseGrant inherited) {
-        return parts.leases().describe(inodeOf(inherited)) instanceof LeaseGrant held
-                && held.getGeneration() == inherited.getGeneration();
-    }
-
-    private static InodeId inodeOf(LeaseGrant lease) {
-        return new InodeId(lease.getInode());
+    public CompletableFuture<Void> dropPages(Consumer<InodeId> onLost) {
+        return CompletableFuture.allOf(
+                open.stream()
+                        .map(state -> resumption.lost().dropInheritedPages(state, onLost))
+                        .toArray(CompletableFuture<?>[]::new));
     }
 }

@@ -97,14 +97,9 @@ final class FileOperations {
         this.direct = new DirectOperations(parts, locks, writeBacks, clock);
     }
 
-    /**
-     * Notes that the kernel reads or writes a page. If there is no cached handle, the file must be
-     * memory-mapped.
-     */
     private void notePage(InodeId inode) {
-        FileState state = states.ifPresent(inode);
-        if (state != null && !state.pages.mayExist()) {
-            state.pages.onMapped();
+        if (states.ifPresent(inode) instanceof FileState state) {
+            state.pages.onPageUsed();
         }
     }
 

@@ -4,6 +4,7 @@ import java.util.Collection;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
@@ -193,14 +194,10 @@ final class LostChanges implements ReplayTarget {
                             .findAny()
                             .orElse(job);
         }
-        if (parts.states().ifPresent(inode) instanceof FileState state
-                && (job.isStopped() || state.pages.stale.get() > 0)) {
-            if (job.isStopped() && !state.errors.hasUnreported()) {
-                onConflict(inode, "its mapped pages are dropped");
-            }
-            // The page is about to return to its stored contents. SQLite, for one, would take
-            // those for the current state of its log, and overwrite committed transactions.
-            locks.revoke(inode);
+        if (job.isStopped()
+                && parts.states().ifPresent(inode) instanceof FileState state
+                && !state.errors.hasUnreported()) {
+            onConflict(inode, "its mapped pages are dropped");
         }
         job.onChange(System.nanoTime());
         return call.in(job);
@@ -215,31 +212,29 @@ final class LostChanges implements ReplayTarget {
     }
 
     /**
-     * Drops the pages of a file that was open when the previous process crashed. The caller has
-     * begun {@link FileState#beginStalePages}, and this method ends it. Never waits.
-     *
-     * @param areValid whether modified pages are written back. Otherwise fsync(2) reports them.
+     * Drops the pages of a file that was open when the previous process crashed. Modified pages are
+     * written back if they are {@link KernelPages#areInherited}. Otherwise the caller has begun
+     * {@link FileState#beginStalePages}, and fsync(2) reports them. Never waits.
      */
-    void dropInheritedPages(FileState state, boolean areValid, Consumer<InodeId> onLost) {
+    CompletableFuture<Void> dropInheritedPages(FileState state, Consumer<InodeId> onLost) {
         int errorsBefore = state.errors.count();
-        if (areValid) {
-            state.endStalePages();
-        }
-        kernel.blocking.execute(
+        return CompletableFuture.runAsync(
                 () -> {
                     try {
                         kernel.cache.invalidateData(state.inode, 0, 0);
                     } finally {
-                        if (!areValid) {
+                        if (!state.pages.areInherited) {
                             state.endStalePages();
                         }
+                        state.pages.areInherited = false;
                     }
                     if (state.errors.count() > errorsBefore) {
                         onLost.accept(state.inode);
                     }
                     // Until now, the kernel would have kept these pages through another crash.
                     var _ = parts.data().flushTogether(List.of(state.inode));
-                });
+                },
+                kernel.blocking);
     }
 
     /** Whether this is a regular file whose WRITE lease the mount holds. */

@@ -72,7 +72,16 @@ final class MountRecordTest {
                                         25,
                                         26,
                                         27)),
-                        new Fact.StalePages(new InodeId(21)));
+                        new Fact.StalePages(new InodeId(21)),
+                        new Fact.PendingLock(
+                                new InodeId(21),
+                                new RangeLock(
+                                        new LockOwner(new SessionId(22), LockKind.POSIX, 24),
+                                        true,
+                                        25,
+                                        26,
+                                        27)),
+                        new Fact.RecentLock(new InodeId(21), 22));
         assertEquals(
                 Set.of(Fact.class.getPermittedSubclasses()),
                 facts.stream().map(Object::getClass).collect(Collectors.toSet()));
@@ -81,14 +90,14 @@ final class MountRecordTest {
             int count =
                     switch (fact) {
                         case Fact.HeldLock _ -> 5;
-                        case Fact.LockedRange _ -> 7;
+                        case Fact.LockedRange _, Fact.PendingLock _ -> 7;
                         default -> fact.getClass().getRecordComponents().length;
                     };
             long[] words = LongStream.rangeClosed(20, 20L + count).toArray();
             words[0] = i + 1L;
             if (fact instanceof Fact.OpenHandle || fact instanceof Fact.HeldLock) {
                 words[4] = 1;
-            } else if (fact instanceof Fact.LockedRange) {
+            } else if (count == 7) {
                 words[3] = 2;
             }
             assertArrayEquals(words, FactCodec.encode(fact));

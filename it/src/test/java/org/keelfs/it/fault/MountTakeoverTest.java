@@ -163,6 +163,7 @@ final class MountTakeoverTest {
     void idleApplicationsKeepTheirLocksAndMappedPagesAcrossACrash() {
         run(
                 """
+                mount_here main --dir $D; A=$PWD/m/$N
                 setsid -w python3 - $A <<'END' & idle=$!
                 import fcntl, os, sqlite3, sys, time
                 db = sqlite3.connect(sys.argv[1] + "/db", isolation_level=None)
@@ -175,9 +176,9 @@ final class MountTakeoverTest {
                 db.execute("insert into t values (2)")
                 END
                 await '[ -e created ]'; flock $B/lock touch far & far=$!; $KEELFS sync $A; touch synced
-                await '[ -e ready ]'; sleep 2; crash; ls $A >/dev/null; sleep 3; crash; sleep 14
+                await '[ -e ready ]'; sleep 2; for i in 1 2; do kill -9 $(children); stat -f m >/dev/null; sleep 3; done
                 [ ! -e far ]; exits 1 flock -n $A/lock true; touch go; wait $idle; wait $far
-                is "$(sqlite3 $B/db 'select sum(n) from t')" 3; exits 0 $KEELFS sync $A
+                is "$(sqlite3 $B/db 'select sum(n) from t')" 3; $KEELFS umount m; wait $mounter
                 """);
     }
 
@@ -232,7 +233,7 @@ final class MountTakeoverTest {
                 file = os.open(sys.argv[1], os.O_CREAT | os.O_RDWR); os.write(file, bytes(4096)); os.fsync(file)
                 pages = mmap.mmap(file, 4096); pages[:3] = b"new"; open("ready", "w"); time.sleep(600)
                 END
-                await '[ -e ready ]'; kill -9 $(children); echo other 1<>$B/mapped # This takes the lease.
+                await '[ -e ready ]'; kill -STOP $(children); echo other 1<>$B/mapped; kill -9 $(children) # The lease is broken.
                 shows "/m crashed at .*3 crashes so far.* 2 files may have lost"
                 kill $mapper; wait $mapper || true; exits 3 $KEELFS umount m; wait $mounter || true
                 """);

@@ -135,6 +135,67 @@ final class RestartScenesTest {
         }
     }
 
+    /** The other host gets the lease only after the successor has written the page back. */
+    @Scene("programs=0 level=2")
+    void aModifiedPageSurvivesACrashAlthoughAnotherHostWaitsForTheFile(Simulation run) {
+        var shell = MountShell.on(run, 1);
+        shell.append("file", "x".repeat(4096));
+        VirtualTime.sleep(10 * S);
+        try (Descriptor file = shell.open("file")) {
+            file.store(0, page -> page[0] = 'a');
+            Thread crash = Thread.startVirtualThread(() -> run.faults().crash(first(run), 6 * S));
+            VirtualTime.sleep(S);
+            MountShell.on(run, 2).write("file", 1, bytes("b"));
+            VirtualTime.await(60 * S, () -> !crash.isAlive());
+            file.fsync(false);
+        }
+        assertEquals("abx", MountShell.on(run, 2).text("file").substring(0, 3));
+    }
+
+    /** The server has made the lock shared, but its reply has not reached the mount. */
+    @Scene("programs=0 level=2 delay-us=1000")
+    void aCrashDuringAConversionLosesNoLock(Simulation run) {
+        var shell = MountShell.on(run, 1);
+        shell.append("file", "x");
+        VirtualTime.sleep(10 * S);
+        try (Descriptor other = MountShell.on(run, 2).open("file");
+                Descriptor file = shell.open("file")) {
+            for (long delayUs = 200; delayUs < 3_000; delayUs += 300) {
+                assertTrue(file.lock(false, FileLock.Type.EXCLUSIVE, false));
+                // This ends the delegation.
+                assertFalse(other.lock(false, FileLock.Type.SHARED, false));
+                var converted = new CompletableFuture<Boolean>();
+                Thread.startVirtualThread(
+                        () -> converted.complete(file.lock(false, FileLock.Type.SHARED, false)));
+                VirtualTime.sleep(delayUs * MS / 1_000);
+                run.faults().crash(first(run));
+                VirtualTime.await(5 * S, converted::isDone);
+                assertTrue(converted.getNow(false));
+                assertFalse(other.lock(false, FileLock.Type.EXCLUSIVE, false));
+            }
+        }
+    }
+
+    @Scene("programs=0 dirty-ms=3000 level=2")
+    void aLockIsLostWithTheChangesOfItsPreviousHolder(Simulation run) {
+        var writer = MountShell.on(run, 1);
+        writer.append("lock", "x");
+        writer.append("data", "old");
+        VirtualTime.sleep(10 * S);
+        try (Descriptor lock = writer.open("lock");
+                Descriptor data = writer.open("data")) {
+            assertTrue(lock.lock(true, FileLock.Type.EXCLUSIVE, false));
+            data.write(0, bytes("new"), false);
+        }
+        try (Descriptor lock = MountShell.on(run, 1).open("lock")) {
+            assertTrue(lock.lock(true, FileLock.Type.EXCLUSIVE, true));
+            run.faults().crash(first(run));
+            assertThrows(FailedCall.class, () -> lock.write(0, bytes("y"), false));
+        } catch (FailedCall e) {
+            assertEquals(Errno.EIO, e.errno()); // From close(2).
+        }
+    }
+
     /** The lock protects the log, as that of an idle SQLite connection does. */
     @Scene("programs=0 dirty-ms=3000 level=2")
     void aLockIsLostWithTheChangesOfAFileThatItsHolderHasOpen(Simulation run) {

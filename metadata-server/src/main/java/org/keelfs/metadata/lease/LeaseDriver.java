@@ -352,10 +352,9 @@ public final class LeaseDriver implements LeaseEffects {
     }
 
     /** See {@link LeaseTable#onInherit}. */
-    public @Nullable LeaseState inherit(SessionId old, SessionId heir, InodeId inode) {
-        LeaseState state = table.onInherit(old, heir, inode, clock.nanoTime(), this);
+    public void inherit(SessionId old, SessionId heir, InodeId inode) {
+        table.onInherit(old, heir, inode, clock.nanoTime(), this);
         drain();
-        return state;
     }
 
     public void evictNow(SessionId session, String why) {

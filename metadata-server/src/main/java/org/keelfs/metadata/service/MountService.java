@@ -63,7 +63,7 @@ public record MountService(
 
     /** Adds the calls that this service handles. */
     public void addTo(RpcRoutes routes) {
-        routes.add(Rpcs.OPEN_SESSION, sessions::open);
+        routes.add(Rpcs.OPEN_SESSION, (rpc, request) -> sessions.open(rpc, request, reads));
         routes.add(Rpcs.RENEW, sessions::renew);
         routes.add(Rpcs.CLOSE_SESSION, sessions::close);
         routes.add(Rpcs.RECLAIM_LEASES, this::reclaim);

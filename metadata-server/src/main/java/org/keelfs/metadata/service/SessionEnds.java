@@ -15,7 +15,6 @@ import org.keelfs.base.ThrottledLog;
 import org.keelfs.metadata.gc.RemovalDriver;
 import org.keelfs.metadata.layout.rules.Epochs;
 import org.keelfs.metadata.lease.LeaseDriver;
-import org.keelfs.metadata.lease.table.LeaseState;
 import org.keelfs.metadata.lease.table.LeaseTable;
 import org.keelfs.metadata.lock.LockDriver;
 import org.keelfs.metadata.log.MetadataLog;
@@ -34,7 +33,6 @@ import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.Rpcs;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.Estate;
-import org.keelfs.wire.proto.MetadataProto.InheritedEstate;
 import org.keelfs.wire.proto.MetadataProto.MountReport;
 import org.keelfs.wire.proto.MetadataProto.Recall;
 import org.keelfs.wire.proto.MetadataProto.RecallRequest;
@@ -146,25 +144,26 @@ public final class SessionEnds implements LeaseDriver.Port {
 
     /**
      * Moves file locks and WRITE leases from the earlier sessions of a mount to its new one, after
-     * a crash of its process. The caller must {@link #replace} those sessions in the same task.
+     * a crash of its process. The caller must {@link #replace} those sessions in the same task. A
+     * suspended session passes nothing on, because its lease may be newer than its pages.
+     *
+     * @return the inodes whose locks have moved
      */
-    InheritedEstate passOn(Estate estate, List<Session> before, Session heir, LeaseDriver leases) {
-        var inherited = InheritedEstate.newBuilder();
+    List<Long> passOn(Estate estate, List<Session> before, Session heir, LeaseDriver leases) {
+        List<Long> locked = new ArrayList<>();
         for (Session old : before) {
-            if (old.volume() != heir.volume() || !heir.privileges().includes(old.privileges())) {
+            if (!table.isActive(old.id())
+                    || old.volume() != heir.volume()
+                    || !heir.privileges().includes(old.privileges())) {
                 continue;
             }
             estate.getLocksList().stream()
                     .filter(claim -> locks.inherit(old.id(), heir.id(), claim))
-                    .forEach(claim -> inherited.addLocked(claim.getInode()));
-            for (long inode : estate.getWrittenList()) {
-                if (leases.inherit(old.id(), heir.id(), new InodeId(inode))
-                        instanceof LeaseState lease) {
-                    inherited.addLeases(Wire.encode(lease));
-                }
-            }
+                    .forEach(claim -> locked.add(claim.getInode()));
+            estate.getWrittenList()
+                    .forEach(inode -> leases.inherit(old.id(), heir.id(), new InodeId(inode)));
         }
-        return inherited.build();
+        return locked;
     }
 
     /**

@@ -41,7 +41,9 @@ import org.keelfs.schema.VolumeRow;
 import org.keelfs.wire.PrivilegesCodec;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionReply;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
+import org.keelfs.wire.proto.MetadataProto.Estate;
 import org.keelfs.wire.proto.MetadataProto.InheritedEstate;
+import org.keelfs.wire.proto.MetadataProto.InheritedLease;
 import org.keelfs.wire.proto.MetadataProto.MountReport;
 import org.keelfs.wire.proto.MetadataProto.NewestKeys;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
@@ -119,7 +121,7 @@ public final class SessionService {
         this.incarnation = terms.incarnation();
     }
 
-    void open(RpcRequest rpc, OpenSessionRequest request) {
+    void open(RpcRequest rpc, OpenSessionRequest request, ReadService reads) {
         VolumeRow volume =
                 log.read(
                         tables ->
@@ -161,7 +163,7 @@ public final class SessionService {
                         .thenRunAsync(
                                 () -> {
                                     if (alive.isEmpty()) {
-                                        replace(rpc, request, before);
+                                        replace(rpc, request, before, reads);
                                     } else {
                                         refuseCopy(rpc, alive.iterator().next());
                                     }
@@ -205,7 +207,8 @@ public final class SessionService {
                         .build());
     }
 
-    private void replace(RpcRequest rpc, OpenSessionRequest request, List<Session> before) {
+    private void replace(
+            RpcRequest rpc, OpenSessionRequest request, List<Session> before, ReadService reads) {
         // The old sessions normally end first, which frees their slots. They can only pass on
         // their locks and leases to a session that already exists.
         boolean inherits = request.hasEstate() && sessions.hasSlot(rpc.peer().subject());
@@ -215,16 +218,36 @@ public final class SessionService {
                         .thenComposeAsync(
                                 opened -> {
                                     Session session = admit(rpc, opened);
-                                    InheritedEstate inherited =
-                                            ends.passOn(
-                                                    request.getEstate(), before, session, leases);
+                                    Estate estate = request.getEstate();
+                                    List<Long> locked =
+                                            ends.passOn(estate, before, session, leases);
                                     return ends.replace(before, leases)
                                             .thenAcceptAsync(
-                                                    _ -> reply(rpc, opened, session, inherited),
+                                                    _ ->
+                                                            reply(
+                                                                    rpc,
+                                                                    opened,
+                                                                    session,
+                                                                    inherited(
+                                                                            session, estate, locked,
+                                                                            reads)),
                                                     executor);
                                 },
                                 executor)
                         .exceptionallyAsync(failure -> refuse(rpc, failure), executor);
+    }
+
+    /** The attributes are read after the eviction, when the old session cannot change them. */
+    private static InheritedEstate inherited(
+            Session session, Estate estate, List<Long> locked, ReadService reads) {
+        var inherited = InheritedEstate.newBuilder().addAllLocked(locked);
+        for (long inode : estate.getWrittenList()) {
+            if (reads.describeInherited(session, new InodeId(inode))
+                    instanceof InheritedLease lease) {
+                inherited.addLeases(lease);
+            }
+        }
+        return inherited.build();
     }
 
     private static @Nullable Void refuse(RpcRequest rpc, Throwable failure) {
@@ -446,6 +469,13 @@ public final class SessionService {
                 rpc.fail(RpcStatus.SESSION_GONE, "the session is over");
             }
             return;
+        }
+        if (!request.getCrashedMountId().isEmpty()) {
+            for (Session crashed :
+                    sessions.ofMount(
+                            session.subject(), request.getCrashedMountId().toByteArray())) {
+                boolean _ = leases.renew(crashed.id(), 0, false);
+            }
         }
         if (request.getResumable()) {
             allowSuspension(session.id());

@@ -279,9 +279,9 @@ final class LeaseQueues {
     }
 
     /** Gives a WRITE lease to another session, ahead of all waiting requests. */
-    HeldLease passOn(HeldLease lease, LeaseSession heir) {
+    void passOn(HeldLease lease, LeaseSession heir) {
         breakLease(lease);
-        return hold(heir, lease.object, LeaseMode.WRITE);
+        var _ = hold(heir, lease.object, LeaseMode.WRITE);
     }
 
     void dropAll(LeaseSession session) {

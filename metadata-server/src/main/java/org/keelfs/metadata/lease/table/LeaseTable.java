@@ -257,20 +257,15 @@ public final class LeaseTable {
     /**
      * Passes a WRITE lease from the session of a crashed process to that of its successor. The
      * driver must evict the old session before it tells the new one.
-     *
-     * @return null unless the old session is active and has the lease
      */
-    public @Nullable LeaseState onInherit(
-            SessionId old, SessionId heir, InodeId id, long nowNs, LeaseEffects out) {
-        if (!(sessions.get(old) instanceof LeaseSession from && from.isActive())
-                || !(sessions.get(heir) instanceof LeaseSession to && to.isActive())
-                || !(from.leases.get(id) instanceof HeldLease lease)
-                || lease.mode != LeaseMode.WRITE) {
-            return null;
+    public void onInherit(SessionId old, SessionId heir, InodeId id, long nowNs, LeaseEffects out) {
+        if (sessions.get(old) instanceof LeaseSession from
+                && sessions.get(heir) instanceof LeaseSession to
+                && from.leases.get(id) instanceof HeldLease lease
+                && lease.mode == LeaseMode.WRITE) {
+            queues.passOn(lease, to);
+            queues.settle(nowNs, out);
         }
-        LeaseState state = queues.passOn(lease, to).state();
-        queues.settle(nowNs, out);
-        return state;
     }
 
     /** The eviction is recorded. Waiting requests get the leases. */

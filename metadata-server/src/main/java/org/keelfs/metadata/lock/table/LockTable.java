@@ -466,8 +466,8 @@ public final class LockTable {
      * so that no waiting request gets them. The old session loses its other locks on the inode.
      *
      * @param locks what the applications hold, as locks of the new session
-     * @return false, without any change, unless the old session has all these locks or their
-     *     delegation
+     * @return false, without any change, unless the old session has all these locks, stronger ones,
+     *     or their delegation
      */
     public boolean onInherit(
             SessionId old,
@@ -482,7 +482,7 @@ public final class LockTable {
         InodeLocks table = waits.locks(id);
         boolean isHeld =
                 old.equals(delegatedTo(id))
-                        || locks.stream().allMatch(lock -> table.holds(lock.in(old)));
+                        || locks.stream().allMatch(lock -> table.covers(lock.in(old)));
         if (!isHeld || !hasCapacity(heir, new LockOp.Reclaim(locks, false), true)) {
             return false;
         }
