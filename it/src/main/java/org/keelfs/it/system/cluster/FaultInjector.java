@@ -52,6 +52,8 @@ public final class FaultInjector {
             this.description = kind + " " + victims;
             this.looksFull =
                     kind == FaultKind.FULL_DISK
+                            // A split cuts the leader off before the next heartbeat of the nodes.
+                            || (kind == FaultKind.SPLIT && wasFullSince(beganNs - 3 * S))
                             || victims.stream()
                                     .anyMatch(
                                             each ->
