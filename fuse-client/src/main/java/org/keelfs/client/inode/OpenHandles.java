@@ -1,5 +1,6 @@
 package org.keelfs.client.inode;
 
+import java.util.concurrent.atomic.AtomicInteger;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.LockOrder;
@@ -13,6 +14,9 @@ import org.keelfs.base.WaitRank;
 public final class OpenHandles {
     private volatile int all;
     private volatile int writable;
+
+    /** How many of the handles only stand for a grace period ({@link UnlinkGrace}). */
+    final AtomicInteger graces = new AtomicInteger();
 
     /** Requests that are filling pages, and began while the file was open for writing. */
     private int fillsBesideWriters;
@@ -102,6 +106,11 @@ public final class OpenHandles {
 
     public boolean isOpen() {
         return all > 0;
+    }
+
+    /** Like {@link #isOpen}, but false for a file that is only kept for a grace period. */
+    public boolean isOpenByApplication() {
+        return all > graces.get();
     }
 
     public boolean isOpenForWriting() {

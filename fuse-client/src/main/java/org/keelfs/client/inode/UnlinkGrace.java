@@ -84,6 +84,7 @@ public final class UnlinkGrace {
     /** Keeps a file open, like a handle. The caller has locked the state. */
     public void keep(FileState state) {
         state.onOpen(false, false);
+        state.handles.graces.incrementAndGet();
         synchronized (this) {
             kept.add(new Kept(state.inode, System.nanoTime() + KEPT_NS));
         }
@@ -146,11 +147,16 @@ public final class UnlinkGrace {
             for (var due = take(overdue); !due.isEmpty(); due = take(overdue)) {
                 List<InodeId> ending = new ArrayList<>();
                 due.forEach(inode -> (stays.test(inode) ? staying : ending).add(inode));
-                unpinIf(ending, state -> state.onRelease(false, false));
+                unpinIf(ending, UnlinkGrace::endGrace);
             }
         } finally {
             overdue.addAll(staying);
         }
+    }
+
+    private static boolean endGrace(FileState state) {
+        state.handles.graces.decrementAndGet();
+        return state.onRelease(false, false);
     }
 
     /** Unpins the files for which {@code decide}, called with the file's lock, returns true. */

@@ -110,7 +110,8 @@ public final class WriteBacks {
      */
     public boolean markIfGone(InodeId inode, @Nullable Errno refusal) {
         FileState state = states.ifPresent(inode);
-        boolean gone = refusal == Errno.ESTALE && (state == null || !state.handles.isOpen());
+        boolean gone =
+                refusal == Errno.ESTALE && (state == null || !state.handles.isOpenByApplication());
         if (gone) {
             data.markDeleted(inode);
         }
