@@ -718,7 +718,7 @@ public final class Rpcs {
                     "SET_QUOTA",
                     SetQuotaRequest.class,
                     SetQuotaReply.class,
-                    toMetadataServer(ADMIN));
+                    toMetadataServer(CLIENT, ADMIN));
 
     /** Lists quotas with their usage. */
     public static final Rpc<ListQuotasRequest, ListQuotasReply> LIST_QUOTAS =

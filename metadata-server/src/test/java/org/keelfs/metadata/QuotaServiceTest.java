@@ -103,13 +103,11 @@ final class QuotaServiceTest {
     @Test
     void onlyAnAdministratorSetsAQuotaAndBadInputIsRefused() {
         var _ = mount.create(mount.root, "file");
-        assertThrows(
-                CompletionException.class,
-                () ->
-                        mount.ask(
-                                Rpcs.SET_QUOTA,
-                                on("/").setFiles(1).build(),
-                                SetQuotaReply.parser()));
+        var _ = mkdir("team");
+        SetQuotaRequest onTeam = on("/team").setFiles(1).build();
+        assertEquals(
+                Errno.EPERM.number(),
+                mount.ask(Rpcs.SET_QUOTA, onTeam, SetQuotaReply.parser()).getErrno());
         assertThrows(
                 CompletionException.class,
                 () ->

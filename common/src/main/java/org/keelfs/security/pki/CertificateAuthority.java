@@ -33,6 +33,7 @@ import org.bouncycastle.asn1.x509.ExtendedKeyUsage;
 import org.bouncycastle.asn1.x509.Extension;
 import org.bouncycastle.asn1.x509.GeneralName;
 import org.bouncycastle.asn1.x509.GeneralNames;
+import org.bouncycastle.asn1.x509.GeneralNamesBuilder;
 import org.bouncycastle.asn1.x509.KeyPurposeId;
 import org.bouncycastle.asn1.x509.KeyUsage;
 import org.bouncycastle.cert.CertIOException;
@@ -281,11 +282,33 @@ public final class CertificateAuthority {
             Instant from,
             Instant to)
             throws IOException {
+        long issuedMs = from.plus(PeerIdentity.BACKDATED).toEpochMilli();
+        return issue(name, role, alternativeNames(hosts, volumes, issuedMs), from, to);
+    }
+
+    /**
+     * Issues a certificate with the default validity for a client of one volume, and writes
+     * NAME.crt and NAME.key.
+     *
+     * @param setsQuotas see {@link PeerIdentity#setsQuotas}
+     */
+    public void issueForVolume(String name, String volume, boolean setsQuotas) throws IOException {
+        Instant now = Instant.now();
+        var names =
+                new GeneralNamesBuilder()
+                        .addNames(alternativeNames(List.of(), List.of(volume), now.toEpochMilli()));
+        if (setsQuotas) {
+            names.addName(uri(PeerIdentity.QUOTAS));
+        }
+        Instant from = now.minus(PeerIdentity.BACKDATED);
+        var _ = issue(name, Role.CLIENT, names.build(), from, now.plus(CERTIFICATE_VALIDITY));
+    }
+
+    private TlsIdentity issue(String name, Role role, GeneralNames names, Instant from, Instant to)
+            throws IOException {
         requireUsable(name);
         try {
             KeyPair pair = KeyRequest.keyPair();
-            long issuedMs = from.plus(PeerIdentity.BACKDATED).toEpochMilli();
-            GeneralNames names = alternativeNames(hosts, volumes, issuedMs);
             X509Certificate issued = certify(name, role, names, from, to, pair.getPublic());
             write(directory, name, issued, pair.getPrivate());
             return new TlsIdentity(certificate, issued, pair.getPrivate());

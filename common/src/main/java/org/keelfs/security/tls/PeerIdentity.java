@@ -30,6 +30,8 @@ import javax.naming.ldap.LdapName;
  * @param volumes names of the volumes that a client may use; empty for all
  * @param account random id of the row that holds the holder's permissions; without that row the
  *     holder has none. It is empty for a host that has the role root unless a row restricts it
+ * @param setsQuotas whether a client may set quotas on the directories below the root of its
+ *     volumes, as the controller of the CSI driver does
  */
 public record PeerIdentity(
         Role role,
@@ -37,7 +39,11 @@ public record PeerIdentity(
         String fingerprint,
         long issuedMs,
         Set<String> volumes,
-        String account) {
+        String account,
+        boolean setsQuotas) {
+    /** The subject alternative name that grants {@link #setsQuotas}. */
+    public static final String QUOTAS = "keelfs:quotas";
+
     /**
      * New certificates are valid from this long before they are issued, because the clocks of a
      * cluster's hosts may differ.
@@ -58,6 +64,17 @@ public record PeerIdentity(
 
     /** Number of the type uniformResourceIdentifier (RFC 5280, section 4.2.1.6). */
     private static final int URI = 6;
+
+    /** A holder that sets no quotas, unless it is an administrator. */
+    public PeerIdentity(
+            Role role,
+            String commonName,
+            String fingerprint,
+            long issuedMs,
+            Set<String> volumes,
+            String account) {
+        this(role, commonName, fingerprint, issuedMs, volumes, account, false);
+    }
 
     /** A holder without an account. */
     public PeerIdentity(
@@ -90,7 +107,8 @@ public record PeerIdentity(
                 fingerprintOf(certificate),
                 issuedMsOf(certificate),
                 volumesOf(certificate),
-                String.join("", namesAfter(ACCOUNT, certificate)));
+                String.join("", namesAfter(ACCOUNT, certificate)),
+                namesAfter(QUOTAS, certificate).contains(""));
     }
 
     /** The common name in the certificates of a user. */

@@ -3,7 +3,9 @@ package org.keelfs.metadata.quota;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
 import org.keelfs.metadata.access.QuotaBound;
 import org.keelfs.metadata.access.SessionPermissions;
 import org.keelfs.metadata.log.CallReplies;
@@ -14,6 +16,7 @@ import org.keelfs.metadata.service.SessionGate;
 import org.keelfs.metadata.service.SessionService;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.metadata.users.Accounts;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionPrivileges;
@@ -28,6 +31,8 @@ import org.keelfs.schema.QuotaRow;
 import org.keelfs.schema.QuotaUse;
 import org.keelfs.schema.Tables;
 import org.keelfs.schema.UsageTables;
+import org.keelfs.security.tls.PeerIdentity;
+import org.keelfs.security.tls.Role;
 import org.keelfs.wire.QuotaCodec;
 import org.keelfs.wire.proto.QuotaProto.QuotaNoticeRequest;
 import org.keelfs.wire.proto.QuotaProto.QuotaTurnReply;
@@ -132,6 +137,9 @@ public record QuotaService(
      * mounts had accepted before they learned of the quota.
      */
     private CompletableFuture<SetQuotaReply> set(RpcRequest rpc, SetQuotaRequest request) {
+        if (rpc.role() != Role.ADMIN) {
+            requireMaySet(rpc.peer().identity(), request);
+        }
         return context.log()
                 .submitSynced(new SetQuotaTransaction(request))
                 .thenComposeAsync(
@@ -140,6 +148,36 @@ public record QuotaService(
                 .thenComposeAsync(
                         account -> context.log().submitSynced(new RecordUsageTransaction(account)),
                         context.executor());
+    }
+
+    /**
+     * A client may only change quotas on directories below the root, so that the administrator's
+     * quota on the root still limits the whole volume.
+     */
+    private void requireMaySet(PeerIdentity client, SetQuotaRequest request) {
+        boolean isBelowRoot =
+                Stream.of(request.getDirectory().split("/"))
+                        .anyMatch(name -> !name.isEmpty() && !name.equals("."));
+        boolean isRoot =
+                context.log()
+                        .read(
+                                tables ->
+                                        tables.volumes().stream()
+                                                .filter(
+                                                        row ->
+                                                                row.name()
+                                                                        .equals(
+                                                                                request
+                                                                                        .getVolume()))
+                                                .map(
+                                                        row ->
+                                                                new Accounts(tables)
+                                                                        .privilegesOf(client, row))
+                                                .anyMatch(SessionPrivileges.ROOT::equals));
+        FsException.require(
+                client.setsQuotas() && isRoot && isBelowRoot,
+                Errno.EPERM,
+                "only an administrator sets this quota");
     }
 
     /**
