@@ -33,6 +33,8 @@ import org.slf4j.LoggerFactory;
 public final class DaemonProcess {
     private static final Logger LOG = LoggerFactory.getLogger(DaemonProcess.class);
 
+    private static final String READY_FILE = "KEELFS_READY_FILE";
+
     private static final int PRIVATE_UMASK = 077;
     private static final int STANDARD_OUTPUT = 1;
     private static final int STANDARD_ERROR = 2;
@@ -67,7 +69,7 @@ public final class DaemonProcess {
      * @param store directory of the process; made private if it exists
      */
     public static void start(Path store) {
-        int _ = call("umask", PRIVATE_UMASK);
+        keepFilesPrivate();
         if (Files.isDirectory(store)) {
             try {
                 Files.setPosixFilePermissions(store, PosixFilePermissions.fromString("rwx------"));
@@ -75,6 +77,11 @@ public final class DaemonProcess {
                 LOG.warn("Other users may be able to read {}: {}", store, e.toString());
             }
         }
+    }
+
+    /** Makes the files and sockets that this process creates accessible to their owner only. */
+    public static void keepFilesPrivate() {
+        int _ = call("umask", PRIVATE_UMASK);
     }
 
     /**
@@ -194,10 +201,25 @@ public final class DaemonProcess {
 
     /**
      * Tells systemd that this process is ready, as a unit of {@code Type=notify} does
-     * (sd_notify(3)). Does nothing when systemd did not start the process.
+     * (sd_notify(3)), if systemd has started it. Also creates the file that the variable
+     * KEELFS_READY_FILE names, for the readiness probe of a container.
      */
     public static void ready() {
         tellSystemd("READY=1");
+        if (System.getenv(READY_FILE) instanceof String file) {
+            try {
+                Files.write(Path.of(file), new byte[0]);
+            } catch (IOException e) {
+                LOG.warn("{} cannot be created: {}", READY_FILE, e.toString());
+            }
+        }
+    }
+
+    /** Removes the file that {@link #ready} has created in an earlier run. */
+    public static void notReady() throws IOException {
+        if (System.getenv(READY_FILE) instanceof String file) {
+            boolean _ = Files.deleteIfExists(Path.of(file));
+        }
     }
 
     /**

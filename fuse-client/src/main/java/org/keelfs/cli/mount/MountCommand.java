@@ -37,7 +37,8 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "mount",
         customSynopsis = {
-            "keelfs mount [-o OPTIONS] [--config FILE | --dir CLUSTER_DIR] VOLUME DIR",
+            "keelfs mount [-o OPTIONS] [--config FILE | --dir CLUSTER_DIR]",
+            "                    [--take-over] VOLUME DIR",
             "       keelfs mount --restart [--json] DIR"
         },
         footer = {
@@ -102,6 +103,13 @@ public final class MountCommand implements Callable<Integer> {
                             + " version and reads the configuration again. Applications only pause.")
     boolean restart;
 
+    @Option(
+            names = "--take-over",
+            description =
+                    "If the volume is mounted at DIR already, take that mount over from its process,"
+                            + " which may run in another container. Applications only pause.")
+    boolean takesOver;
+
     @Option(names = "--json", description = "With --restart: print the result as JSON.")
     boolean json;
 
@@ -111,6 +119,7 @@ public final class MountCommand implements Callable<Integer> {
         if (restart) {
             if (source.isEmpty()
                     || hasTwoWords
+                    || takesOver
                     || !options.isEmpty()
                     || config != null
                     || dir != null) {
@@ -138,7 +147,7 @@ public final class MountCommand implements Callable<Integer> {
         MountHead head = supervisor.readHead();
         // An edit of the configuration file must not keep the mount from recovering after a crash.
         MountConfig concluded =
-                supervisor.purpose() == Supervisor.Purpose.STANDBY
+                supervisor.purpose() != Supervisor.Purpose.SUCCESSOR
                         ? settings(Path.of(head.getMountPoint())).conclude()
                         : ConfigFile.conclude(
                                 MountConfig.class,
@@ -160,6 +169,14 @@ public final class MountCommand implements Callable<Integer> {
             MountPoint.abort(named); // Its supervisor was killed with it.
         }
         boolean replacesDeadMount = MountPoint.isDead(named);
+        DaemonProcess.notReady();
+        if (takesOver
+                && supervisor != null
+                && !replacesDeadMount
+                && MountTable.isKeelfs(MountTable.typeAt(named).orElse(""))) {
+            var _ = settings(named).conclude(); // Reports a wrong option at once.
+            Successor.adoptAndExit(supervisor, named);
+        }
         Path mountPoint = replacesDeadMount ? named : freeMountPoint(named);
         MountConfig concluded = prepare(settings(mountPoint).conclude());
         BootWaits.awaitClock(concluded.cert());

@@ -1,7 +1,5 @@
 package org.keelfs.cli.mount;
 
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -101,9 +99,7 @@ final class MountRestart {
 
     private static RestartState ask(Path mountPoint, String question) throws IOException {
         try {
-            return new ObjectMapper()
-                    .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
-                    .readValue(MountQuestions.ask(mountPoint, question), RestartState.class);
+            return RestartState.parse(MountQuestions.ask(mountPoint, question));
         } catch (FsException e) {
             if (!isMounted(mountPoint)) {
                 throw new CliException(ExitCode.FAILURE, mountPoint + " has been unmounted");

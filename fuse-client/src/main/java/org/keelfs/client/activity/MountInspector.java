@@ -12,6 +12,7 @@ import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.CallTrace;
 import org.keelfs.base.Errno;
@@ -84,6 +85,12 @@ public final class MountInspector implements Inspector {
 
     /** Like {@link #RESTART}, but reading it begins nothing. */
     public static final String RESTART_STATE = RESTART + ".state";
+
+    /**
+     * Like {@link #RESTART}, for a process of another supervisor that is ready to take over. Its
+     * process ID follows.
+     */
+    public static final String RESTART_IN = RESTART + ".in.";
 
     /** XATTR_SIZE_MAX of Linux. */
     private static final int ANSWER_BYTES_MAX = 64 << 10;
@@ -191,6 +198,7 @@ public final class MountInspector implements Inspector {
                                 || text.startsWith(TRACE)
                                 || text.equals(RESTART)
                                 || text.equals(RESTART_STATE)
+                                || text.matches(Pattern.quote(RESTART_IN) + "[0-9]{1,9}")
                                 || text.equals(JOBS)
                                 || text.startsWith(RELEASE_JOB)));
     }

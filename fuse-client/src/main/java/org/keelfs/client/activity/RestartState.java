@@ -1,5 +1,9 @@
 package org.keelfs.client.activity;
 
+import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.IOException;
+
 /**
  * The reply to {@link MountInspector#RESTART} and {@link MountInspector#RESTART_STATE}, as JSON. A
  * command reads it from processes of the previous and the next release too.
@@ -11,6 +15,7 @@ package org.keelfs.client.activity;
  * @param step what a restart in progress is doing; empty if none is in progress
  * @param failure why the latest restart of this process has failed; empty if it has not
  * @param pausedMs how long applications waited when this process took over
+ * @param obstacle why the mount cannot be restarted at all; empty if it can
  */
 public record RestartState(
         long pid,
@@ -19,4 +24,12 @@ public record RestartState(
         int crashes,
         String step,
         String failure,
-        long pausedMs) {}
+        long pausedMs,
+        String obstacle) {
+    /** Parses the answer of a mount, which may be of a later release. */
+    public static RestartState parse(String json) throws IOException {
+        return new ObjectMapper()
+                .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
+                .readValue(json, RestartState.class);
+    }
+}

@@ -172,11 +172,14 @@ public final class Mount {
         if (supervisor != null && connection != null) {
             supervisor.addToHead(
                     MountHeads.of(
-                            config,
-                            dir,
-                            stack.volumeId(),
-                            subtree.inode(InodeId.ROOT),
-                            connection));
+                                    config,
+                                    dir,
+                                    stack.volumeId(),
+                                    subtree.inode(InodeId.ROOT),
+                                    connection)
+                            .toBuilder()
+                            .setSupervisor(supervisor.pid())
+                            .build());
             supervisor.onMounted(dir, connection.abortFile(), obstacle.isEmpty());
         }
         if (obstacle.isEmpty()) {
@@ -304,12 +307,17 @@ public final class Mount {
                                     || text.startsWith(MountInspector.RESTART)),
                     Errno.EACCES,
                     "not the owner of the mount");
-            if (text.equals(MountInspector.RESTART)) {
+            if (text.equals(MountInspector.RESTART) || text.startsWith(MountInspector.RESTART_IN)) {
                 FsException.require(
                         Processes.sharesPidNamespace(thread),
                         Errno.EACCES,
                         "a container may not restart the mount");
-                return stack.inspector().toJson(restarts.request());
+                long adopter =
+                        text.equals(MountInspector.RESTART)
+                                ? 0
+                                : Long.parseLong(
+                                        text.substring(MountInspector.RESTART_IN.length()));
+                return stack.inspector().toJson(restarts.request(adopter));
             }
             if (text.equals(MountInspector.RESTART_STATE)) {
                 return stack.inspector().toJson(restarts.state());

@@ -76,8 +76,13 @@ final class Restarts {
         return Duration.ofMillis(pausedMs);
     }
 
-    /** Begins a restart unless one is in progress, and returns the state. Never waits. */
-    synchronized RestartState request() {
+    /**
+     * Begins a restart unless one is in progress, and returns the state. Never waits.
+     *
+     * @param adopter the process of another supervisor that is ready to take over, or 0 to have the
+     *     own supervisor start one
+     */
+    synchronized RestartState request(long adopter) {
         if (step.isEmpty()) {
             failure = obstacle();
             if (failure.isEmpty() && supervisor != null && adapter instanceof KernelMount kernel) {
@@ -85,7 +90,7 @@ final class Restarts {
                 Thread.ofPlatform()
                         .daemon()
                         .name("keelfs-restart")
-                        .start(() -> restart(supervisor, kernel.gate()));
+                        .start(() -> restart(supervisor, kernel.gate(), adopter));
             }
         }
         return state();
@@ -106,17 +111,20 @@ final class Restarts {
                 self.crashes(),
                 step,
                 failure,
-                pausedMs);
+                pausedMs,
+                obstacle());
     }
 
-    private void restart(Supervisor parent, RequestGate gate) {
+    private void restart(Supervisor parent, RequestGate gate, long adopter) {
         LOG.info("Restarting the mount in a new process");
         var standby = new CompletableFuture<ProcessHandle>();
         String why = "this process has not exited";
         try {
             stack.release(gate)
                     .run(
-                            () -> standby.complete(awaitStandby(parent)),
+                            () ->
+                                    standby.complete(
+                                            adopter == 0 ? awaitStandby(parent) : running(adopter)),
                             released -> commit(parent, standby.join(), released));
         } catch (FsException e) {
             why = String.valueOf(e.getMessage());
@@ -130,6 +138,11 @@ final class Restarts {
             step = "";
             failure = why;
         }
+    }
+
+    private static ProcessHandle running(long pid) {
+        return ProcessHandle.of(pid)
+                .orElseThrow(() -> new FsException(Errno.EIO, "the new process has exited"));
     }
 
     private ProcessHandle awaitStandby(Supervisor parent) {
@@ -191,7 +204,7 @@ final class Restarts {
         FsException.require(adapter.isMounted(), Errno.EBUSY, "it has been unmounted");
         FsException.require(standby.isAlive(), Errno.EIO, "the new process has exited");
         try {
-            parent.handOverAndExit(released);
+            parent.handOverAndExit(released, standby);
         } catch (IOException e) {
             throw new FsException(Errno.EIO, "cannot pass the session on: " + e.getMessage(), e);
         }

@@ -11,13 +11,17 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Poll;
+import org.keelfs.base.Printable;
 import org.keelfs.base.Release;
+import org.keelfs.client.activity.MountInspector;
+import org.keelfs.client.activity.RestartState;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.meta.ServerReplies;
 import org.keelfs.client.restart.Fact;
 import org.keelfs.client.restart.MountRecord;
 import org.keelfs.fuse.kernel.KernelMount;
 import org.keelfs.fuse.kernel.MountException;
+import org.keelfs.fuse.kernel.MountQuestions;
 import org.keelfs.model.InodeId;
 import org.keelfs.process.DaemonProcess;
 import org.keelfs.wire.proto.RestartProto.MountHead;
@@ -50,8 +54,13 @@ public final class Successor {
     private final CompletableFuture<Mount> serving = new CompletableFuture<>();
     private volatile @Nullable Mount opened;
 
+    /** Why the process of another supervisor does not give the mount to this adopter. */
+    private final CompletableFuture<String> refusal = new CompletableFuture<>();
+
     private enum Phase {
         PREPARING,
+        /** An adopter has asked for the mount, and can no longer withdraw. */
+        ASKING,
         AFTER_CRASH,
         AFTER_RESTART,
         CANCELLED
@@ -86,27 +95,38 @@ public final class Successor {
         return new Successor(config, supervisor, head).takeOver().serve();
     }
 
+    /**
+     * Begins to take over a running mount from another supervisor, and ends this process. Its own
+     * supervisor then starts the one that calls {@link #run}.
+     */
+    public static void adoptAndExit(Supervisor supervisor, Path mountPoint) throws IOException {
+        RestartState state = ask(mountPoint, MountInspector.RESTART_STATE);
+        FsException.require(
+                state.obstacle().isEmpty(),
+                Errno.EIO,
+                mountPoint + " was not taken over: " + Printable.of(state.obstacle()));
+        supervisor.adoptAndExit(state.pid());
+    }
+
+    private static RestartState ask(Path mountPoint, String question) throws IOException {
+        return RestartState.parse(MountQuestions.ask(mountPoint, question));
+    }
+
     private Mount takeOver() throws IOException {
         Runtime.getRuntime().addShutdownHook(new Thread(this::onSignal, "keelfs-stop"));
-
-        boolean isStandby = supervisor.purpose() == Supervisor.Purpose.STANDBY;
-        if (isStandby) {
-            MountHeads.requireSameSettings(head, config);
-            opened = open();
-            // Also proves that this release understands the record.
-            var _ = record.peek();
-            // Loads the code that the takeover needs first, while applications still run.
-            FsException.require(adapter.isConnected(), Errno.ENOTCONN, "the mount has ended");
-            supervisor.onStandbyReady();
-        }
-        long diedNs = awaitPredecessor();
+        Supervisor.Purpose purpose = supervisor.purpose();
+        long diedNs = prepare(purpose);
         ReleasedSession released = supervisor.readHandover().orElse(null);
-        if (!phase.compareAndSet(
-                Phase.PREPARING, released == null ? Phase.AFTER_CRASH : Phase.AFTER_RESTART)) {
+        Phase next = released == null ? Phase.AFTER_CRASH : Phase.AFTER_RESTART;
+        if (phase.updateAndGet(now -> now == Phase.CANCELLED ? now : next) != next) {
             throw new FsException(Errno.EINTR, "the restart was cancelled");
         }
+        if (purpose == Supervisor.Purpose.ADOPTER) {
+            Path abortFile = MountHeads.connection(head).abortFile();
+            supervisor.onMounted(Path.of(head.getMountPoint()), abortFile, true);
+        }
         supervisor.onRunning();
-        if (isStandby) {
+        if (purpose != Supervisor.Purpose.SUCCESSOR) {
             supervisor.addToHead(MountHeads.configuration(config));
         }
         adapter.takeBackRequests(released == null);
@@ -124,6 +144,67 @@ public final class Successor {
             serving.completeExceptionally(e);
             throw e;
         }
+    }
+
+    /** Returns when this process may serve the mount, with the time since which no other can. */
+    private long prepare(Supervisor.Purpose purpose) throws IOException {
+        boolean adopts = head.getSupervisor() != supervisor.pid();
+        if (adopts && purpose != Supervisor.Purpose.ADOPTER) {
+            supervisor.retireAndExit(); // The previous process died while it gave the mount away.
+        }
+        if (adopts || purpose == Supervisor.Purpose.STANDBY) {
+            MountHeads.requireSameSettings(head, config);
+            opened = open();
+            // Also proves that this release understands the record.
+            var _ = record.peek();
+            // Loads the code that the takeover needs first, while applications still run.
+            FsException.require(adapter.isConnected(), Errno.ENOTCONN, "the mount has ended");
+        }
+        long predecessor = SessionTakeover.latest(record.peek()).pid();
+        if (adopts && phase.compareAndSet(Phase.PREPARING, Phase.ASKING)) {
+            supervisor.onRestartable();
+            Thread.ofPlatform().daemon().name("keelfs-adopt").start(() -> askForMount(predecessor));
+        } else if (purpose == Supervisor.Purpose.STANDBY) {
+            supervisor.onStandbyReady();
+        }
+        while (Supervisor.isServedBy(predecessor, head.getSupervisor())) {
+            if (refusal.isDone()) {
+                throw withdraw(refusal.join());
+            }
+            Poll.pause(PREDECESSOR_POLL);
+        }
+        // Without the supervisor, a running predecessor would look as if it had ended.
+        FsException.require(supervisor.isAlive(), Errno.EIO, "the supervisor was killed");
+        if (supervisor.readHead().getSupervisor() != supervisor.pid()) {
+            throw withdraw("its process has ended meanwhile");
+        }
+        return System.nanoTime();
+    }
+
+    /** Runs on a thread of its own, because it is this process that answers the last query. */
+    private void askForMount(long predecessor) {
+        var point = Path.of(head.getMountPoint());
+        try {
+            RestartState state =
+                    ask(point, MountInspector.RESTART_IN + ProcessHandle.current().pid());
+            while (state.pid() == predecessor && !state.step().isEmpty()) {
+                Poll.pause(CONNECTION_POLL);
+                state = ask(point, MountInspector.RESTART_STATE);
+            }
+            if (state.pid() == predecessor) {
+                refusal.complete(state.failure());
+            }
+        } catch (IOException | FsException e) {
+            refusal.complete(String.valueOf(e.getMessage()));
+        }
+    }
+
+    /** Leaves the mount to its present supervisor. Returns the exception that ends this process. */
+    private FsException withdraw(String why) {
+        supervisor.onEnding();
+        phase.set(Phase.PREPARING);
+        return new FsException(
+                Errno.EIO, head.getMountPoint() + " was not taken over: " + Printable.of(why));
     }
 
     private Mount open() {
@@ -153,17 +234,6 @@ public final class Successor {
                 Poll.pause(RETRY);
             }
         }
-    }
-
-    /** Returns the time at which the previous process had certainly ended. */
-    private long awaitPredecessor() throws IOException {
-        long predecessor = SessionTakeover.latest(record.peek()).pid();
-        while (supervisor.isServedBy(predecessor)) {
-            Poll.pause(PREDECESSOR_POLL);
-        }
-        // Without the supervisor, a running predecessor would look as if it had ended.
-        FsException.require(supervisor.isAlive(), Errno.EIO, "the supervisor was killed");
-        return System.nanoTime();
     }
 
     private void afterRestart(Mount mount, ReleasedSession released) throws IOException {
@@ -196,7 +266,9 @@ public final class Successor {
 
     private Duration start(Mount mount, long pausedNs) throws IOException {
         boolean isExported = record.peek().of(Fact.Exported.class).findAny().isPresent();
-        return mount.startAgain(new InodeId(head.getTop()), isExported, pausedNs);
+        Duration paused = mount.startAgain(new InodeId(head.getTop()), isExported, pausedNs);
+        DaemonProcess.ready();
+        return paused;
     }
 
     /** Keeps this process from waiting for the servers for ever after the mount has ended. */
@@ -233,6 +305,9 @@ public final class Successor {
     }
 
     private void onSignal() {
+        while (phase.get() == Phase.ASKING) {
+            Poll.pause(PREDECESSOR_POLL);
+        }
         if (phase.compareAndSet(Phase.PREPARING, Phase.CANCELLED)) {
             if (opened instanceof Mount standby) {
                 standby.stack().abandon();

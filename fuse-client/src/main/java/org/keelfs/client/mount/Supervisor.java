@@ -18,6 +18,8 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.stream.Stream;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
 import org.keelfs.client.activity.Processes;
 import org.keelfs.client.restart.MountRecord;
 import org.keelfs.fuse.kernel.KernelMount;
@@ -52,7 +54,10 @@ public final class Supervisor {
         STANDBY,
 
         /** To take over from a process that has ended. */
-        SUCCESSOR
+        SUCCESSOR,
+
+        /** To take over a mount that a child of another supervisor serves. */
+        ADOPTER
     }
 
     private final Purpose purpose;
@@ -64,9 +69,11 @@ public final class Supervisor {
     private final Path output;
     private final int log;
     private final List<Integer> devices;
+    private final List<Integer> numbers;
 
     private Supervisor(Purpose purpose, List<Integer> numbers) {
         this.purpose = purpose;
+        this.numbers = numbers;
         this.pid = numbers.get(0);
         this.messages = file(numbers.get(1));
         this.head = file(numbers.get(2));
@@ -83,7 +90,11 @@ public final class Supervisor {
 
     /** Returns the supervisor that has started this process, if there is one. */
     public static Optional<Supervisor> ofThisProcess() {
-        List<String> words = List.of(System.getenv().getOrDefault(VARIABLE, "").split(" ", -1));
+        return parse(System.getenv().getOrDefault(VARIABLE, ""));
+    }
+
+    private static Optional<Supervisor> parse(String variable) {
+        List<String> words = List.of(variable.split(" ", -1));
         if (words.size() <= FIRST_DEVICE + 1) {
             return Optional.empty();
         }
@@ -95,6 +106,45 @@ public final class Supervisor {
 
     public Purpose purpose() {
         return purpose;
+    }
+
+    long pid() {
+        return pid;
+    }
+
+    /**
+     * Gives this supervisor the connection and the files of a running mount, and ends this process.
+     * The supervisor then starts an {@link Purpose#ADOPTER}.
+     *
+     * @param serving the process that serves the mount
+     */
+    void adoptAndExit(long serving) {
+        Supervisor other = of(serving);
+        KernelMount.join(devices, other.pid, other.devices.getFirst());
+        List<Integer> files = other.numbers;
+        tell("adopt %d %d %d %d".formatted(other.pid, files.get(2), files.get(3), files.get(4)));
+        tell("released");
+        Runtime.getRuntime().halt(0);
+    }
+
+    private static Supervisor of(long process) {
+        String environment;
+        try {
+            Path file = Path.of("/proc/" + process + "/environ");
+            environment = Files.readString(file, StandardCharsets.ISO_8859_1);
+        } catch (IOException _) {
+            environment = "";
+        }
+        return Stream.of(environment.split("\0"))
+                .filter(entry -> entry.startsWith(VARIABLE + "="))
+                .flatMap(entry -> parse(entry.substring(VARIABLE.length() + 1)).stream())
+                .filter(found -> found.pid == parentOf(process))
+                .findFirst()
+                .orElseThrow(
+                        () ->
+                                new FsException(
+                                        Errno.EPERM,
+                                        "the supervisor of the running mount is not visible: both containers need the host's PID namespace and CAP_SYS_PTRACE"));
     }
 
     /** The descriptors of /dev/fuse that this process shares with the supervisor. */
@@ -117,10 +167,10 @@ public final class Supervisor {
     }
 
     /**
-     * Whether another child of the supervisor can still read requests. A killed process lingers
-     * while one of its notifications waits in the kernel, possibly for this process.
+     * Whether a child of a supervisor can still read requests. A killed process lingers while one
+     * of its notifications waits in the kernel, possibly for this process.
      */
-    boolean isServedBy(long process) {
+    static boolean isServedBy(long process, long pid) {
         if (parentOf(process) != pid) {
             return false;
         }
@@ -146,7 +196,7 @@ public final class Supervisor {
         tell("mounted " + mountPoint);
         tell("abort " + abortFile);
         if (isRestartable) {
-            tell("restartable");
+            onRestartable();
         }
     }
 
@@ -158,6 +208,17 @@ public final class Supervisor {
     /** Reports that this process is ending the mount, so that it needs no successor. */
     void onEnding() {
         tell("ending");
+    }
+
+    /** Has the supervisor start another process if this one dies. */
+    void onRestartable() {
+        tell("restartable");
+    }
+
+    /** Reports that another supervisor has the mount now, and ends this process. */
+    void retireAndExit() {
+        tell("retired");
+        Runtime.getRuntime().halt(0);
     }
 
     /** Asks for a standby process. Its output will begin with the token. */
@@ -238,10 +299,23 @@ public final class Supervisor {
      *
      * @throws IOException if the session cannot be written; no other process will then take it
      */
-    void handOverAndExit(ReleasedSession released) throws IOException {
+    void handOverAndExit(ReleasedSession released, ProcessHandle next) throws IOException {
+        long nextSupervisor = parentOf(next.pid());
+        FsException.require(nextSupervisor != 0, Errno.EIO, "the new process has exited");
         var bytes = new ByteArrayOutputStream();
         released.writeDelimitedTo(bytes);
         Files.write(handover, bytes.toByteArray());
+        if (nextSupervisor != pid) {
+            try {
+                // This one write decides which supervisor's child continues the session.
+                addToHead(MountHead.newBuilder().setSupervisor(nextSupervisor).build());
+            } catch (IOException e) {
+                discardHandover();
+                throw e;
+            }
+            LOG.info("Process {} takes the mount over", next.pid());
+            retireAndExit();
+        }
         tell("released");
         Runtime.getRuntime().halt(0);
     }

@@ -16,6 +16,10 @@ final class Device implements AutoCloseable {
     static final Path PATH = Path.of("/dev/fuse");
     private static final int CLOSED = -1;
 
+    // These calls have the same numbers on x86-64 and arm64.
+    private static final int SYS_PIDFD_OPEN = 434;
+    private static final int SYS_PIDFD_GETFD = 438;
+
     private final AtomicInteger fd;
 
     Device(int fd) {
@@ -36,6 +40,20 @@ final class Device implements AutoCloseable {
                                             : "In a container: --device /dev/fuse --cap-add SYS_ADMIN"));
         }
         return new Device(fd);
+    }
+
+    /** Duplicates a descriptor of another process, with pidfd_getfd(2). */
+    static Device copyFrom(long process, int descriptor) {
+        long handle = Libc.CALLS.syscall(SYS_PIDFD_OPEN, process, 0, 0);
+        long copy = handle < 0 ? -1 : Libc.CALLS.syscall(SYS_PIDFD_GETFD, handle, descriptor, 0);
+        String error = Libc.error();
+        int _ = Libc.CALLS.close((int) handle);
+        if (copy < 0) {
+            throw new MountException(
+                    "cannot get the connection of process %d, which needs CAP_SYS_PTRACE: %s"
+                            .formatted(process, error));
+        }
+        return new Device((int) copy);
     }
 
     /** Attaches this unused descriptor to the connection of another, with a queue of its own. */

@@ -112,10 +112,24 @@ public final class KernelMount extends MountLife {
             MountOptions options,
             KernelConnection connection,
             List<Integer> descriptors) {
-        var mount = new KernelMount(dir, options, connection.readers(), descriptors);
+        // The supervisor of an adopted mount may have fewer descriptors than the first one had.
+        int readers = Math.min(connection.readers(), descriptors.size());
+        var mount = new KernelMount(dir, options, readers, descriptors);
         mount.connection = connection;
         mount.notifier.connect(mount.devices.getFirst(), connection.negotiation(), dir);
         return mount;
+    }
+
+    /**
+     * Attaches unused descriptors of /dev/fuse to a connection of another process, for a later
+     * {@link #inherit}. Needs the permission to trace that process.
+     *
+     * @param connected the number of a descriptor of the connection in that process
+     */
+    public static void join(List<Integer> descriptors, long process, int connected) {
+        try (Device copy = Device.copyFrom(process, connected)) {
+            descriptors.forEach(descriptor -> new Device(descriptor).join(copy));
+        }
     }
 
     @Override

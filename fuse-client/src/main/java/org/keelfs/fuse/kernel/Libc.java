@@ -47,6 +47,18 @@ final class Libc {
         /** For open_tree(2) and move_mount(2), which glibc has only since 2.36. */
         long syscall(long number, long fd, String path, long third, String target, long flags);
 
+        /** For open_tree(2), openat2(2) and mount_setattr(2). */
+        long syscall(long number, long fd, String path, long third, long fourth, long fifth);
+
+        /** For pidfd_open(2) and pidfd_getfd(2). */
+        long syscall(long number, long first, long second, long third);
+
+        int statfs(String path, long result);
+
+        int mkdir(String path, int mode);
+
+        int rmdir(String path);
+
         int socketpair(int domain, int type, int protocol, long fds);
 
         long recvmsg(int fd, long message, int flags);

@@ -256,6 +256,26 @@ final class MountTakeoverTest {
                 """);
     }
 
+    /** Each supervisor has a mount namespace of its own, as a container does. */
+    @Test
+    void anotherSupervisorTakesTheMountOver() {
+        run(
+                """
+                cp $D/secret/volume.pass pass; chmod 600 pass; echo wrong >wrong; chmod 600 wrong
+                next() { KEELFS_READY_FILE=$PWD/ready.$1 unshare --mount --propagation unchanged $KEELFS mount --take-over --dir $D -o password-file=$PWD/${2:-pass} main $PWD/m >log.$1 2>&1 & }
+                mount_here main --take-over --dir $D; exec 7>m/$N/f; flock 7; echo one >&7
+                (until [ -e stop ]; do fio --name=v --directory=m/$N --size=2m --rw=randwrite --verify=crc32c --verify_state_save=0 >fio.log; done) 7>&- & load=$!
+                next 0 wrong 7>&-; exits 5 wait $!; [ ! -e ready.0 ]
+                for i in 1 2; do
+                    next $i 7>&-; new=$!; await "[ -e ready.$i ]"
+                    await '[ -z "$(children)" ]'; kill $mounter; wait $mounter; mounter=$new
+                done
+                touch stop; wait $load; exits 1 flock -n $B/f true; echo two >&7; sync m/$N/f
+                restart m; $KEELFS sync m; kill -9 $(children); is "$(xargs <m/$N/f)" 'one two'
+                exec 7>&-; kill $mounter; wait $mounter
+                """);
+    }
+
     @Test
     void aMountThatKeepsCrashingEnds() {
         run(
@@ -274,6 +294,7 @@ final class MountTakeoverTest {
                 """
                 mount_here main --dir $D -o restart=false
                 exits 1 $KEELFS mount --restart m; says 'restart=false'
+                exits 1 $KEELFS mount --take-over main m --dir $D; says 'restart=false'; ls m
                 kill -9 $(children); wait $mounter || true; exits 2 ls m; says 'not connected'; $KEELFS umount m
                 exits 4 $KEELFS mount --restart m; exits 2 $KEELFS mount --restart main m
                 """);
