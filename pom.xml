@@ -38,6 +38,7 @@
     <lz4.version>1.14.1</lz4.version>
     <errorprone.version>2.50.0</errorprone.version>
     <google-java-format.version>1.34.1</google-java-format.version>
+    <grpc.version>1.85.1</grpc.version>
     <jackson.version>2.22.2</jackson.version>
     <jazzer.version>0.30.0</jazzer.version>
     <jnr-ffi.version>2.3.4</jnr-ffi.version>

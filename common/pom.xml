@@ -15,7 +15,7 @@
     <dependency>
       <groupId>io.netty</groupId>
       <artifactId>netty-all</artifactId>
-      <!-- Keelfs uses TCP with epoll or NIO, TLS and QUIC. DistributionTest lists the jars that remain. -->
+      <!-- Keelfs uses TCP with epoll or NIO, TLS and QUIC; gRPC brings HTTP/2. DistributionTest lists the jars that remain. -->
       <exclusions>
         <exclusion><groupId>io.netty</groupId><artifactId>netty-codec</artifactId></exclusion>
         <exclusion><groupId>io.netty</groupId><artifactId>netty-codec-compression</artifactId></exclusion>

@@ -33,6 +33,7 @@ jvm_part() {
         node) if [[ "${2:-}" == --@(id|listen|dir)* ]]; then printf storage-node; else printf cli; fi ;;
         put | get | ls | pack | layout) printf files ;;
         export | import | batch | restore) printf trees ;;
+        csi) if [ "${2:-}" = serve ]; then printf csi; else printf cli; fi ;;
         # The server of a block device is a client that runs for long, as a mount is.
         block) if [ "${2:-}" = serve ]; then printf mount; else printf files; fi ;;
         *) printf cli ;;
@@ -85,6 +86,8 @@ jvm_flags() {
         files) JVM_FLAGS+=(-Xmx256m -XX:MaxDirectMemorySize=512m -XX:TieredStopAtLevel=1 -Dkeelfs.log.level=OFF) ;;
         # These lease as many inodes as a mount. An import keeps its directories and hard links besides.
         trees) JVM_FLAGS+=(-Xms160m -Xmn64m -Xmx768m -XX:MaxDirectMemorySize=512m -XX:TieredStopAtLevel=1 -Dkeelfs.log.level=OFF) ;;
+        # The controller of the CSI driver copies and removes trees, but moves no file contents.
+        csi) JVM_FLAGS+=(-Xms32m -Xmn16m -Xmx512m -XX:MaxDirectMemorySize=512m -XX:TieredStopAtLevel=1) ;;
         *) JVM_FLAGS+=(-Xmx128m -XX:TieredStopAtLevel=1 -Dkeelfs.log.level=OFF) ;;
     esac
     JVM_FLAGS+=("${more[@]}")
@@ -93,8 +96,9 @@ jvm_flags() {
 # jvm_cache CACHE LIB: adds the flags for a start-up cache to JVM_FLAGS, unless the cache is missing or a jar in LIB is
 # newer. The JVM itself ignores a cache that is damaged or made by another JVM, and these flags keep that silent.
 jvm_cache() {
-    # The commands for trees run the same code as a mount, and take its cache.
+    # The commands for trees and the CSI driver run the same code as a mount, and take its cache.
     local jar cache="${1/%trees.aot/mount.aot}"
+    cache="${cache/%csi.aot/mount.aot}"
     [ -s "$cache" ] || return 0
     for jar in "$2"/*.jar; do
         [ ! "$jar" -nt "$cache" ] || return 0

@@ -16,6 +16,7 @@ import org.keelfs.cli.cluster.CoordCommand;
 import org.keelfs.cli.cluster.DownCommand;
 import org.keelfs.cli.cluster.NodeRunCommand;
 import org.keelfs.cli.cluster.UpCommand;
+import org.keelfs.cli.csi.CsiCommand;
 import org.keelfs.cli.doctor.DoctorCommand;
 import org.keelfs.cli.files.AccessCommand;
 import org.keelfs.cli.files.DuCommand;
@@ -63,6 +64,7 @@ import picocli.CommandLine.Command;
             ServerCommand.RunStorageNode.class,
             PkiCommand.class,
             NfsCommand.class,
+            CsiCommand.class,
             VolumeCommand.class,
             UserCommand.class,
             GroupCommand.class,

@@ -2,6 +2,24 @@ package org.keelfs.client.transfer;
 
 /** A single line of progress output that is repeatedly overwritten. */
 public interface ProgressLine {
+    /** For a process without a terminal. */
+    ProgressLine HIDDEN =
+            new ProgressLine() {
+                @Override
+                public boolean isShown() {
+                    return false;
+                }
+
+                @Override
+                public void show(String line) {}
+
+                @Override
+                public void show(long done, long total, String text) {}
+
+                @Override
+                public void end(String line) {}
+            };
+
     /** Returns whether the line is visible to the user. */
     boolean isShown();
 

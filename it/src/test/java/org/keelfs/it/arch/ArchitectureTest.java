@@ -193,7 +193,7 @@ final class ArchitectureTest {
     final class Modules {
         @Test
         void theProcessesDoNotImportEachOther() {
-            String[] client = packages("client..", "fuse..", "nbd", "cli..");
+            String[] client = packages("client..", "fuse..", "nbd", "csi..", "cli..");
             String[] server = packages("metadata..");
             apart(packages("node.."), server);
             apart(packages("node.."), client);
@@ -220,7 +220,7 @@ final class ArchitectureTest {
         @Test
         void commonImportsNoProcess() {
             String[] processes =
-                    packages("node..", "metadata..", "client..", "fuse..", "nbd", "cli..");
+                    packages("node..", "metadata..", "client..", "fuse..", "nbd", "csi..", "cli..");
             check(
                     noClasses()
                             .that()
@@ -462,7 +462,7 @@ final class ArchitectureTest {
             usesSiblings("cli", "output");
             usesSiblings("cli", "host", "output");
             usesSiblings("cli", "session", "host", "output");
-            for (String name : List.of("volume", "mount", "pack", "snapshot", "transfer")) {
+            for (String name : List.of("volume", "mount", "pack", "snapshot", "transfer", "csi")) {
                 usesSiblings("cli", name, "session", "host", "output");
             }
             usesSiblings("cli", "admin", "volume", "session", "host", "output");
@@ -513,7 +513,12 @@ final class ArchitectureTest {
     final class Libraries {
         @Test
         void nettyStaysInRpcTlsAndNbd() {
-            only("io.netty..", "rpc..", "security.tls..", "nbd");
+            only("io.netty..", "rpc..", "security.tls..", "nbd", "csi");
+        }
+
+        @Test
+        void grpcStaysInTheCsiDriver() {
+            only("io.grpc..", "csi..", "cli.csi");
         }
 
         @Test

@@ -1,0 +1,235 @@
+package org.keelfs.csi;
+
+import static org.keelfs.csi.CsiCalls.failure;
+import static org.keelfs.csi.CsiCalls.requireArgument;
+
+import io.grpc.Status;
+import io.grpc.stub.StreamObserver;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Set;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Printable;
+import org.keelfs.client.activity.MountInspector;
+import org.keelfs.client.api.FileSystemStatistics;
+import org.keelfs.csi.ClaimStore.Claim;
+import org.keelfs.csi.ClaimStore.Kind;
+import org.keelfs.csi.proto.CsiProto.NoFields;
+import org.keelfs.csi.proto.CsiProto.NodeGetCapabilitiesResponse;
+import org.keelfs.csi.proto.CsiProto.NodeGetInfoResponse;
+import org.keelfs.csi.proto.CsiProto.NodeGetVolumeStatsRequest;
+import org.keelfs.csi.proto.CsiProto.NodeGetVolumeStatsResponse;
+import org.keelfs.csi.proto.CsiProto.NodePublishVolumeRequest;
+import org.keelfs.csi.proto.CsiProto.NodeServiceCapability.RPC;
+import org.keelfs.csi.proto.CsiProto.NodeUnpublishVolumeRequest;
+import org.keelfs.csi.proto.CsiProto.VolumeCapability;
+import org.keelfs.csi.proto.CsiProto.VolumeUsage;
+import org.keelfs.csi.proto.NodeGrpc;
+import org.keelfs.fuse.kernel.BindSource;
+import org.keelfs.fuse.kernel.MountFlag;
+import org.keelfs.fuse.kernel.MountPoint;
+import org.keelfs.fuse.kernel.MountQuestions;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The Node service of the CSI specification: gives pods bind mounts of directories of the node's
+ * one Keelfs mount. It has neither state nor keys, so it can be replaced at any time. Thread-safe.
+ */
+public final class CsiNodeService extends NodeGrpc.NodeImplBase {
+    private static final Logger LOG = LoggerFactory.getLogger(CsiNodeService.class);
+
+    /** The attribute in which a static volume names its directory. */
+    static final String PATH = "path";
+
+    private static final String OUTAGE =
+            "the Keelfs mount of this node is waiting for its servers, or is restarting; see `keelfs status`";
+
+    private final String nodeId;
+    private final Path mountPoint;
+    private final CsiCalls calls;
+
+    /**
+     * @param mountPoint the absolute path at which the whole volume is or will be mounted
+     */
+    public CsiNodeService(String nodeId, Path mountPoint, CsiCalls calls) {
+        this.nodeId = nodeId;
+        this.mountPoint = mountPoint;
+        this.calls = calls;
+    }
+
+    @Override
+    public void nodeGetCapabilities(
+            NoFields request, StreamObserver<NodeGetCapabilitiesResponse> caller) {
+        var response = NodeGetCapabilitiesResponse.newBuilder();
+        for (RPC.Type type : List.of(RPC.Type.GET_VOLUME_STATS, RPC.Type.VOLUME_CONDITION)) {
+            response.addCapabilitiesBuilder().getRpcBuilder().setType(type);
+        }
+        CsiCalls.reply(caller, response.build());
+    }
+
+    @Override
+    public void nodeGetInfo(NoFields request, StreamObserver<NodeGetInfoResponse> caller) {
+        CsiCalls.reply(caller, NodeGetInfoResponse.newBuilder().setNodeId(nodeId).build());
+    }
+
+    @Override
+    public void nodePublishVolume(
+            NodePublishVolumeRequest request, StreamObserver<NoFields> caller) {
+        calls.run(request.getTargetPath(), OUTAGE, request, caller, () -> publish(request));
+    }
+
+    private NoFields publish(NodePublishVolumeRequest request) {
+        Path target = target(request.getVolumeId(), request.getTargetPath());
+        List<VolumeCapability> capabilities = List.of(request.getVolumeCapability());
+        Capabilities.requireComplete(capabilities);
+        if (Capabilities.obstacle(capabilities).orElse(null) instanceof String obstacle) {
+            throw failure(Status.FAILED_PRECONDITION, obstacle);
+        }
+        Set<MountFlag> flags = Capabilities.flags(capabilities.getFirst(), request.getReadonly());
+        String path = pathOf(request);
+        try (BindSource source = open(path)) {
+            if (BindSource.isKeelfs(target) && !BindSource.isDead(target)) {
+                if (source.isBoundAt(target, flags)) {
+                    return NoFields.getDefaultInstance();
+                }
+                throw failure(
+                        Status.ALREADY_EXISTS,
+                        target + " already has another volume, or other mount options");
+            }
+            detachAll(target);
+            source.bindAt(target, flags);
+        }
+        LOG.info("Published {} at {}", Printable.of(path), Printable.of(target.toString()));
+        return NoFields.getDefaultInstance();
+    }
+
+    private static Path target(String volumeId, String path) {
+        requireArgument(!volumeId.isEmpty(), "the volume ID is missing");
+        requireArgument(
+                path.startsWith("/") && path.indexOf(0) < 0, "the target is not an absolute path");
+        return BindSource.withRealParent(Path.of(path));
+    }
+
+    private static String pathOf(NodePublishVolumeRequest request) {
+        var claim = new Claim(Kind.VOLUME, request.getVolumeId());
+        if (request.getVolumeContextMap().get(PATH) instanceof String path) {
+            requireArgument(
+                    path.startsWith("/")
+                            && path.indexOf(0) < 0
+                            && !List.of(path.split("/")).contains(".."),
+                    "the attribute 'path' must begin with / and must not contain ..");
+            return path;
+        }
+        if (!claim.isValid()) {
+            throw failure(Status.NOT_FOUND, claim + " has no attribute 'path'");
+        }
+        return "/" + claim.path().child(ClaimStore.DATA);
+    }
+
+    private BindSource open(String path) {
+        try {
+            return BindSource.open(BindSource.withRealParent(mountPoint), path);
+        } catch (FsException e) {
+            throw switch (e.errno()) {
+                case ENOENT -> failure(Status.NOT_FOUND, "the Keelfs volume has no " + path);
+                case ELOOP, ENOTDIR, EXDEV ->
+                        failure(
+                                Status.FAILED_PRECONDITION,
+                                path
+                                        + " is not a directory of the Keelfs volume, or leads through a symbolic link");
+                case ENODEV, ENOTCONN ->
+                        failure(
+                                Status.UNAVAILABLE,
+                                "Keelfs is not mounted at %s on the node %s; see the log of the mount pod on that node"
+                                        .formatted(mountPoint, nodeId));
+                default -> e;
+            };
+        }
+    }
+
+    private static void detachAll(Path target) {
+        while (BindSource.isKeelfs(target)) {
+            BindSource.detach(target);
+        }
+        if (MountPoint.mountedOn(target) instanceof MountPoint.Mounted other) {
+            throw failure(
+                    Status.FAILED_PRECONDITION,
+                    "a file system of the type %s is mounted at %s"
+                            .formatted(other.type(), target));
+        }
+    }
+
+    @Override
+    public void nodeUnpublishVolume(
+            NodeUnpublishVolumeRequest request, StreamObserver<NoFields> caller) {
+        calls.run(request.getTargetPath(), OUTAGE, request, caller, () -> unpublish(request));
+    }
+
+    private static NoFields unpublish(NodeUnpublishVolumeRequest request) {
+        Path target = target(request.getVolumeId(), request.getTargetPath());
+        if (BindSource.isKeelfs(target)) {
+            save(target);
+            detachAll(target);
+            LOG.info("Unpublished {}", Printable.of(target.toString()));
+        }
+        BindSource.removeTarget(target);
+        return NoFields.getDefaultInstance();
+    }
+
+    /** The node may be shut down as soon as its last pod has ended. */
+    private static void save(Path target) {
+        try {
+            var _ = MountQuestions.ask(target, MountInspector.SYNC);
+        } catch (FsException e) {
+            LOG.warn(
+                    "Not all changes of this node's mount are saved ({}); see the mount's log",
+                    e.errno());
+        }
+    }
+
+    @Override
+    public void nodeGetVolumeStats(
+            NodeGetVolumeStatsRequest request, StreamObserver<NodeGetVolumeStatsResponse> caller) {
+        // A call that hangs here must not keep the volume from being unpublished.
+        String object = "the statistics of " + request.getVolumePath();
+        calls.run(object, OUTAGE, request, caller, () -> statistics(request));
+    }
+
+    private static NodeGetVolumeStatsResponse statistics(NodeGetVolumeStatsRequest request) {
+        String path = request.getVolumePath();
+        requireArgument(!request.getVolumeId().isEmpty(), "the volume ID is missing");
+        requireArgument(!path.isEmpty(), "the volume path is missing");
+        if (!path.startsWith("/") || !BindSource.isKeelfs(target(request.getVolumeId(), path))) {
+            throw failure(Status.NOT_FOUND, "no Keelfs volume is published at " + path);
+        }
+        var response = NodeGetVolumeStatsResponse.newBuilder();
+        try {
+            FileSystemStatistics now = BindSource.statistics(Path.of(path));
+            response.addUsage(usage(VolumeUsage.Unit.BYTES, 4096, now.blocks(), now.blocksFree()))
+                    .addUsage(usage(VolumeUsage.Unit.INODES, 1, now.inodes(), now.inodesFree()))
+                    .getVolumeConditionBuilder()
+                    .setMessage("the volume is mounted");
+        } catch (FsException e) {
+            // Kubelet discards the condition of a response without usage.
+            response.addUsage(usage(VolumeUsage.Unit.BYTES, 0, 0, 0))
+                    .getVolumeConditionBuilder()
+                    .setAbnormal(true)
+                    .setMessage(
+                            e.errno() == Errno.ENOTCONN
+                                    ? "the Keelfs mount of this node has ended; delete the pod to give it the new one"
+                                    : String.valueOf(e.getMessage()));
+        }
+        return response.build();
+    }
+
+    private static VolumeUsage usage(VolumeUsage.Unit unit, long factor, long total, long free) {
+        return VolumeUsage.newBuilder()
+                .setUnit(unit)
+                .setTotal(total * factor)
+                .setAvailable(free * factor)
+                .setUsed((total - free) * factor)
+                .build();
+    }
+}
