@@ -54,7 +54,7 @@ final class FreshHostTest {
             scripts/down
 
             # The runtime of this JDK needs a newer glibc than Temurin does.
-            dpkg-deb --field "$(KEELFS_TRAIN=off scripts/package)" Depends | tee /depends
+            dpkg-deb --field "$(KEELFS_TRAIN=off scripts/package deb)" Depends | tee /depends
             glibc=$(objdump -p /usr/lib/jvm/java-25-openjdk-*/lib/server/libjvm.so | grep -oP 'GLIBC_\\K[0-9.]+' | sort -V | tail -n 1)
             dpkg --compare-versions "$(grep -oP 'libc6 \\(>= \\K[0-9.]+' /depends)" ge "$glibc"
 

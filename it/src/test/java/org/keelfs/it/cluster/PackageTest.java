@@ -382,7 +382,7 @@ final class PackageTest {
         String debian =
                 "debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,fuse3,libisal2,procps,netbase,nfs-ganesha,nfs-ganesha-vfs,libnfs-utils,libnbd-bin stable '%s'"
                         .formatted(host);
-        String build = "unset KEELFS_CLASSPATH KEELFS_TRAIN; scripts/package";
+        String build = "unset KEELFS_CLASSPATH KEELFS_TRAIN; scripts/package deb";
         String built;
         try (var system = new Background(() -> Shell.bash(project, environment, debian, PREPARE))) {
             built = Shell.bash(project, environment, build, PREPARE).orThrow();
