@@ -45,8 +45,12 @@ final class LocalProcesses {
             // The id in an old file may belong to another program now.
             List<String> arguments =
                     List.of(Files.readString(Path.of("/proc/" + pid + "/cmdline")).split("\0"));
+            // Another command may have reached the launcher through a different symbolic link.
             boolean ours =
-                    arguments.contains(Launcher.MAIN_CLASS) || arguments.contains(Launcher.SCRIPT);
+                    arguments.contains(Launcher.MAIN_CLASS)
+                            || arguments.contains(Launcher.SCRIPT)
+                            || arguments.stream()
+                                    .anyMatch(a -> a.endsWith("/" + Launcher.SUPERVISOR));
             return ours && arguments.contains(cluster.paths().config(name).toString()) ? pid : 0;
         } catch (IOException | NumberFormatException _) {
             return 0;
@@ -82,6 +86,8 @@ final class LocalProcesses {
                         .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()))
                         .redirectErrorStream(true);
         builder.environment().putAll(environment);
+        // The supervisor of a mount updates this file whenever it starts a new process.
+        builder.environment().put("KEELFS_PID_FILE", cluster.pid(name + ".pid").toString());
         Process process = builder.start();
         started.put(name, process);
         Files.writeString(cluster.pid(name + ".pid"), process.pid() + "\n");

@@ -14,6 +14,7 @@ import org.keelfs.base.Poll;
 import org.keelfs.cli.admin.MetadataBackupKey;
 import org.keelfs.cli.admin.StatusCommand;
 import org.keelfs.cli.host.ConfigFiles;
+import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.Launcher;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.CliException;
@@ -335,13 +336,16 @@ final class LocalStart {
         System.out.printf("  %-56s  # %s%n", command, purpose);
     }
 
-    /** The command line of a script of this checkout, for this cluster. */
+    /** The command line of a script, for this cluster. A package has only the script keelfs. */
     private String command(String script, String arguments) {
-        String program = shellWord(Path.of(Launcher.SCRIPT).resolveSibling(script));
+        Path launcher = Path.of(Launcher.SCRIPT);
+        boolean installed = InstallPaths.INSTALLED;
+        String program = shellWord(installed ? launcher : launcher.resolveSibling(script));
         String directory = shellWord(cluster.directory());
         return (program.contains("/") ? program : "./" + program)
+                + (installed && !script.equals("keelfs") ? " " + script : "")
                 + arguments
-                + (directory.equals("run") ? "" : " --dir " + directory);
+                + (directory.equals("run") && !installed ? "" : " --dir " + directory);
     }
 
     /** A path as one word of a shell, relative if it is below the working directory. */

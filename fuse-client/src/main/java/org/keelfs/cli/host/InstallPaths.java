@@ -19,8 +19,8 @@ public record InstallPaths(Path conf, Path pki, Path nodePki, Path secret, Path 
     private static final Path ETC = Path.of("/etc/keelfs");
     private static final Path VAR = Path.of("/var/lib/keelfs");
 
-    /** Set by the launcher of the installed package. */
-    private static final boolean INSTALLED = Boolean.getBoolean("keelfs.installed");
+    /** Whether this program comes from a package, a tarball or an image, and not a checkout. */
+    public static final boolean INSTALLED = Boolean.getBoolean("keelfs.installed");
 
     /**
      * @param dir the directory that contains all files, or null for the default: the package's

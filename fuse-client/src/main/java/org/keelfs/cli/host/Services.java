@@ -45,10 +45,10 @@ public interface Services extends AutoCloseable {
                     ExitCode.USAGE,
                     "no systemd runs here: --foreground keeps the servers in this process");
         }
-        if (!Boolean.getBoolean("keelfs.installed")) {
+        if (!InstallPaths.INSTALLED || !SystemdServices.hasUnits()) {
             throw new CliException(
                     ExitCode.USAGE,
-                    "this is a checkout without units for systemd: add --foreground");
+                    "only the deb and the rpm have units for systemd: add --foreground");
         }
         return new SystemdServices(paths);
     }

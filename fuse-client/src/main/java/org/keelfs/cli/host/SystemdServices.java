@@ -32,6 +32,11 @@ public final class SystemdServices implements Services {
         this.paths = paths;
     }
 
+    /** Whether a package has installed the units of the servers. A tarball has none. */
+    static boolean hasUnits() {
+        return Files.exists(Path.of("/usr/lib/systemd/system/keelfs-metadata.service"));
+    }
+
     @Override
     public void start(ServerProcess server) throws IOException, InterruptedException {
         String unit = unitOf(server);
