@@ -1,13 +1,11 @@
 package org.keelfs.it.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.Map;
 import java.util.TreeMap;
@@ -24,7 +22,6 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag(Tags.PACKAGE)
 final class PackageTest {
     private static final Duration PREPARE = Duration.ofSeconds(900);
-    private static final Duration BOOT = Duration.ofSeconds(600);
 
     /** Installs, makes a cluster and fills it. The host then shuts down with a mount in use. */
     private static final String FIRST_DAY =
@@ -356,17 +353,6 @@ final class PackageTest {
             keelfs fsck --deep
             """;
 
-    private static final String UNIT =
-            """
-            [Unit]
-            Description=The test
-            After=multi-user.target
-            [Service]
-            Type=oneshot
-            ExecStart=/test.sh
-            TimeoutStartSec=infinity
-            """;
-
     @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
     static Path directory;
 
@@ -379,12 +365,10 @@ final class PackageTest {
         Path project = Path.of(System.getProperty("keelfs.root"));
         Map<String, String> environment = new TreeMap<>();
         environment.put("JAVA_HOME", System.getProperty("java.home"));
-        String debian =
-                "debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,fuse3,libisal2,procps,netbase,nfs-ganesha,nfs-ganesha-vfs,libnfs-utils,libnbd-bin stable '%s'"
-                        .formatted(host);
+        String packages = "libisal2,nfs-ganesha,nfs-ganesha-vfs,libnfs-utils,libnbd-bin";
         String build = "unset KEELFS_CLASSPATH KEELFS_TRAIN; scripts/package deb";
         String built;
-        try (var system = new Background(() -> Shell.bash(project, environment, debian, PREPARE))) {
+        try (var system = new Background(() -> DebianHost.create(host, packages))) {
             built = Shell.bash(project, environment, build, PREPARE).orThrow();
             system.join(PREPARE).orThrow();
         }
@@ -397,18 +381,14 @@ final class PackageTest {
         Files.copy(
                 Path.of(System.getProperty("keelfs.older.package", built.strip())),
                 host.resolve("older.deb"));
-        Path units = host.resolve("etc/systemd/system");
-        Files.writeString(units.resolve("test.service"), UNIT);
-        Path wants = Files.createDirectories(units.resolve("multi-user.target.wants"));
-        Files.createSymbolicLink(wants.resolve("test.service"), Path.of("../test.service"));
         Shell.bash(directory, Map.of(), "cp -a host upgraded && cp -a host repaired", PREPARE)
                 .orThrow();
     }
 
     @Test
     void aHostWorksWithItForItsWholeLife() throws IOException {
-        boot(host, FIRST_DAY);
-        boot(host, SECOND_DAY);
+        DebianHost.boot(host, FIRST_DAY);
+        DebianHost.boot(host, SECOND_DAY);
         // Its links lead out of the directory, which JUnit would report one by one.
         Shell.bash(directory, Map.of(), "rm -rf --one-file-system host", PREPARE).orThrow();
     }
@@ -419,33 +399,13 @@ final class PackageTest {
      */
     @Test
     void anUpgradeFailsNoCall() throws IOException {
-        boot(directory.resolve("upgraded"), UPGRADE);
+        DebianHost.boot(directory.resolve("upgraded"), UPGRADE);
         Shell.bash(directory, Map.of(), "rm -rf --one-file-system upgraded", PREPARE).orThrow();
     }
 
     @Test
     void aDiskIsReplacedAndABackupRestoredAsTheDocumentsSay() throws IOException {
-        boot(directory.resolve("repaired"), REPAIRS);
+        DebianHost.boot(directory.resolve("repaired"), REPAIRS);
         Shell.bash(directory, Map.of(), "rm -rf --one-file-system repaired", PREPARE).orThrow();
-    }
-
-    /** Boots the host, runs a script on it, and shuts it down. */
-    private static void boot(Path host, String script) throws IOException {
-        Path file = host.resolve("test.sh");
-        Files.writeString(
-                file,
-                "#!/bin/bash\nexec >/output 2>&1\ntrap '{ code=$?; set +x; } 2>/dev/null; echo \"ended with $code\"; systemctl poweroff' EXIT\n"
-                        + "set -euxo pipefail\n"
-                        + script);
-        Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rwxr-xr-x"));
-        var said =
-                Shell.bash(
-                        directory,
-                        Map.of(),
-                        "systemd-nspawn -D '%s' --machine=keelfs-test-%d --register=no --keep-unit --private-network --bind=/dev/fuse --system-call-filter='open_by_handle_at name_to_handle_at' --console=pipe --boot"
-                                .formatted(host, ProcessHandle.current().pid()),
-                        BOOT);
-        String output = Files.readString(host.resolve("output"));
-        assertTrue(output.endsWith("ended with 0\n"), () -> output + said);
     }
 }

@@ -14,7 +14,7 @@ public final class Tags {
      */
     public static final String ALONE = "alone";
 
-    /** The part of {@code --all} for the Debian package, the training of the JVMs, and upgrades. */
+    /** The part of {@code --all} for the packages, the training of the JVMs, and upgrades. */
     public static final String PACKAGE = "package";
 
     /** The part of {@code --all} for {@code scripts/chaos}. */
