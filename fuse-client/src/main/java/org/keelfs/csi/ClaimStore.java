@@ -7,9 +7,11 @@ import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
+import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
@@ -139,6 +141,9 @@ public final class ClaimStore {
     private final Trash trash;
     private final Supplier<ExecutorService> copiers;
 
+    /** The names in /building of attempts that have failed. Each may also have left a snapshot. */
+    private final Set<Name> abandoned = ConcurrentHashMap.newKeySet();
+
     /** How often this process has found that its session has lost changes. */
     private int losses;
 
@@ -154,20 +159,32 @@ public final class ClaimStore {
         this.copiers = copiers;
     }
 
-    /** Discards the unfinished work of earlier processes. Call it before any other method. */
+    /** Finds the unfinished work of earlier processes. Call it before any other method. */
     public void recover() {
-        InodeId building = top(BUILDING);
-        volume.list(building).forEachRemaining(name -> trash.put(building, name));
+        volume.list(top(BUILDING)).forEachRemaining(abandoned::add);
         for (SnapshotValue each : client.snapshots().list(false).getSnapshotsList()) {
-            if (each.getName().startsWith(TEMPORARY_SNAPSHOT) && !each.getDeleting()) {
-                client.snapshots().delete(each);
+            if (each.getName().startsWith(TEMPORARY_SNAPSHOT)) {
+                abandoned.add(Name.of(each.getName().substring(TEMPORARY_SNAPSHOT.length())));
             }
         }
     }
 
-    /** Removes the contents of deleted objects, until the thread is interrupted. */
-    public void emptyTrash() {
-        trash.run();
+    /** Removes deleted objects and unfinished work, until the thread is interrupted. */
+    public void cleanUp() {
+        trash.run(() -> abandoned.forEach(this::discard));
+    }
+
+    private void discard(Name attempt) {
+        for (SnapshotValue each : client.snapshots().list(false).getSnapshotsList()) {
+            if (each.getName().equals(TEMPORARY_SNAPSHOT + attempt) && !each.getDeleting()) {
+                client.snapshots().delete(each);
+            }
+        }
+        InodeId building = top(BUILDING);
+        if (volume.find(building, attempt) != null) {
+            trash.put(building, attempt);
+        }
+        abandoned.remove(attempt);
     }
 
     private InodeId top(Name name) {
@@ -241,20 +258,13 @@ public final class ClaimStore {
                             claim.path().name(),
                             RenameCommand.NOREPLACE);
         } catch (RuntimeException e) {
-            discard(building, name);
+            abandoned.add(name);
+            trash.wake();
             throw e;
         }
         sync(lossesBefore);
         LOG.info("Created {}{}", claim, source == null ? "" : " from " + source);
         return description;
-    }
-
-    private void discard(InodeId building, Name name) {
-        try {
-            trash.put(building, name);
-        } catch (FsException e) {
-            LOG.warn("/{}/{} stays until the next start: {}", BUILDING, name, e.getMessage());
-        }
     }
 
     private void describeAs(InodeId directory, Description description) {
@@ -266,25 +276,22 @@ public final class ClaimStore {
     private void copy(Claim source, EntryPath to) {
         SnapshotReply taken = client.snapshots().create(TEMPORARY_SNAPSHOT + to.parent().name());
         SnapshotValue snapshot = taken.getSnapshot();
-        try {
-            if (!taken.getMessage().isEmpty()) {
-                LOG.warn("Copying {}: {}", source, Printable.of(taken.getMessage()));
-            }
-            var root = EntryPath.of(List.of(Name.SNAPSHOTS, Name.of(snapshot.getName())));
-            Volume frozen = volume.below(volume.directory(root));
-            EntryPath from = source.path().child(DATA);
-            if (frozen.find(from) == null) {
-                throw failure(Status.NOT_FOUND, source + " has been deleted");
-            }
-            var report = new TransferReport(LOG::warn, ProgressLine.HIDDEN);
-            var options = new RestoreOptions(snapshot, from, to, null, false);
-            try (var restore = new TreeRestore(client, frozen, options, report, copiers.get())) {
-                restore.run();
-            }
-            report.requireComplete();
-        } finally {
-            client.snapshots().delete(snapshot);
+        if (!taken.getMessage().isEmpty()) {
+            LOG.warn("Copying {}: {}", source, Printable.of(taken.getMessage()));
         }
+        var root = EntryPath.of(List.of(Name.SNAPSHOTS, Name.of(snapshot.getName())));
+        Volume frozen = volume.below(volume.directory(root));
+        EntryPath from = source.path().child(DATA);
+        if (frozen.find(from) == null) {
+            throw failure(Status.NOT_FOUND, source + " has been deleted");
+        }
+        var report = new TransferReport(LOG::warn, ProgressLine.HIDDEN);
+        var options = new RestoreOptions(snapshot, from, to, null, false);
+        try (var restore = new TreeRestore(client, frozen, options, report, copiers.get())) {
+            restore.run();
+        }
+        report.requireComplete();
+        client.snapshots().delete(snapshot);
     }
 
     /** Raises the quota of a volume. */

@@ -48,15 +48,24 @@ final class Trash {
         Name unique = Name.of(UUID.randomUUID().toString());
         volume.files().rename(volume.call(), parent, name, top, unique, RenameCommand.NOREPLACE);
         volume.files().fsyncDirectory(volume.call(), top, 0, false);
+        wake();
+    }
+
+    /** Makes {@link #run} begin its next round at once. */
+    void wake() {
         arrivals.release();
     }
 
-    /** Empties the trash whenever it has something, until the thread is interrupted. */
-    void run() {
+    /**
+     * Empties the trash whenever it has something, until the thread is interrupted.
+     *
+     * @param collect runs before each round, and may throw {@link FsException}
+     */
+    void run(Runnable collect) {
         try {
             while (true) {
                 int _ = arrivals.drainPermits();
-                empty();
+                empty(collect);
                 boolean _ = arrivals.tryAcquire(RETRY.toNanos(), TimeUnit.NANOSECONDS);
             }
         } catch (InterruptedException _) {
@@ -64,8 +73,9 @@ final class Trash {
         }
     }
 
-    private void empty() {
+    private void empty(Runnable collect) {
         try {
+            collect.run();
             InodeId top = top();
             // The rename of a tree must be durable before its files are removed.
             List<Name> trees = new ArrayList<>();

@@ -199,7 +199,7 @@ final class CsiServe implements Callable<Integer> {
                                                 .name("csi-copy-", 1)
                                                 .factory()));
         store.recover();
-        threads.execute(store::emptyTrash);
+        threads.execute(store::cleanUp);
         return store;
     }
 
