@@ -89,7 +89,7 @@ final class CsiSecret implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
-        for (String each : List.of(name, Objects.requireNonNullElse(namespace, name))) {
+        for (String each : namespace == null ? List.of(name) : List.of(name, namespace)) {
             if (!each.matches("[a-z0-9]([a-z0-9-]{0,50}[a-z0-9])?")) {
                 throw new CliException(
                         ExitCode.USAGE,
