@@ -209,8 +209,8 @@ public final class DaemonProcess {
         if (System.getenv(READY_FILE) instanceof String file) {
             try {
                 Files.write(Path.of(file), new byte[0]);
-            } catch (IOException e) {
-                LOG.warn("{} cannot be created: {}", READY_FILE, e.toString());
+            } catch (IOException _) {
+                LOG.warn("The file {} of {} cannot be created", file, READY_FILE);
             }
         }
     }

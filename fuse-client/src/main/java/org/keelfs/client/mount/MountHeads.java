@@ -2,8 +2,8 @@ package org.keelfs.client.mount;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.LinkedHashMap;
 import java.util.Map;
-import java.util.TreeMap;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.config.ConfigFile;
@@ -53,9 +53,12 @@ final class MountHeads {
                 new MountPoint.Mounted(head.getDevice(), head.getType(), head.getSource()));
     }
 
-    /** The settings that the kernel or the session has fixed for the life of the mount. */
+    /**
+     * The settings that the kernel or the session has fixed for the life of the mount. The volume
+     * comes first, because another volume usually explains the other differences.
+     */
     private static Map<String, String> fixedSettings(MountConfig config) throws IOException {
-        var settings = new TreeMap<String, String>();
+        var settings = new LinkedHashMap<String, String>();
         settings.put("volume, subdir or snapshot", config.source());
         settings.put("the set of mount(8) flags", String.join(",", config.mountOptions().words()));
         settings.put("adapter", config.adapter());

@@ -1,9 +1,11 @@
 package org.keelfs.client.mount;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
@@ -46,6 +48,9 @@ public final class Successor {
     /** A signal lets a takeover finish for this long, so that the mount can end cleanly. */
     private static final Duration TAKEOVER_MAX = Duration.ofSeconds(15);
 
+    /** The exit code with which a shell reports SIGINT. */
+    private static final int INTERRUPTED = 130;
+
     private final MountConfig config;
     private final Supervisor supervisor;
     private final MountHead head;
@@ -59,7 +64,7 @@ public final class Successor {
 
     private enum Phase {
         PREPARING,
-        /** An adopter has asked for the mount, and can no longer withdraw. */
+        /** An adopter has asked for the mount, and may get it at any moment. */
         ASKING,
         AFTER_CRASH,
         AFTER_RESTART,
@@ -175,8 +180,8 @@ public final class Successor {
         }
         // Without the supervisor, a running predecessor would look as if it had ended.
         FsException.require(supervisor.isAlive(), Errno.EIO, "the supervisor was killed");
-        if (supervisor.readHead().getSupervisor() != supervisor.pid()) {
-            throw withdraw("its process has ended meanwhile");
+        if (!isAdopted()) {
+            throw withdraw("another process has replaced its old one first");
         }
         return System.nanoTime();
     }
@@ -304,7 +309,20 @@ public final class Successor {
         Runtime.getRuntime().halt(code);
     }
 
+    private boolean isAdopted() {
+        try {
+            return supervisor.readHead().getSupervisor() == supervisor.pid();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
     private void onSignal() {
+        if (phase.get() == Phase.ASKING && !isAdopted()) {
+            // The running process checks that this one is alive just before it hands over.
+            Objects.requireNonNull(opened).stack().abandon();
+            Runtime.getRuntime().halt(INTERRUPTED);
+        }
         while (phase.get() == Phase.ASKING) {
             Poll.pause(PREDECESSOR_POLL);
         }

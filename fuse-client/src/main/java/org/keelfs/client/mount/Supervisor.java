@@ -313,7 +313,9 @@ public final class Supervisor {
                 discardHandover();
                 throw e;
             }
-            LOG.info("Process {} takes the mount over", next.pid());
+            LOG.info(
+                    "Process {} takes the mount over. This command now idles, and can be stopped.",
+                    next.pid());
             retireAndExit();
         }
         tell("released");

@@ -262,10 +262,12 @@ final class MountTakeoverTest {
         run(
                 """
                 cp $D/secret/volume.pass pass; chmod 600 pass; echo wrong >wrong; chmod 600 wrong
-                next() { KEELFS_READY_FILE=$PWD/ready.$1 unshare --mount --propagation unchanged $KEELFS mount --take-over --dir $D -o password-file=$PWD/${2:-pass} main $PWD/m >log.$1 2>&1 & }
+                next() { KEELFS_READY_FILE=$PWD/ready.$1 unshare --mount --propagation unchanged $KEELFS mount --take-over --dir $D -o password-file=${2:-pass} main $PWD/m >log.$1 2>&1 & }
                 mount_here main --take-over --dir $D; exec 7>m/$N/f; flock 7; echo one >&7
                 (until [ -e stop ]; do fio --name=v --directory=m/$N --size=2m --rw=randwrite --verify=crc32c --verify_state_save=0 >fio.log; done) 7>&- & load=$!
                 next 0 wrong 7>&-; exits 5 wait $!; [ ! -e ready.0 ]
+                next 0 7>&-; await 'grep -q "Restarting the mount" log'; kill $!; exits 130 wait $!
+                await 'grep -q "this process continues" log'
                 for i in 1 2; do
                     next $i 7>&-; new=$!; await "[ -e ready.$i ]"
                     await '[ -z "$(children)" ]'; kill $mounter; wait $mounter; mounter=$new
