@@ -50,7 +50,7 @@ final class CsiSecret implements Callable<Integer> {
             names = "--volume",
             required = true,
             paramLabel = "VOLUME",
-            description = "The Keelfs volume that holds the volumes of Kubernetes.")
+            description = "The Keelfs volume in which the driver keeps all claims.")
     String volume = "";
 
     @Option(
@@ -97,8 +97,9 @@ final class CsiSecret implements Callable<Integer> {
                                 .formatted(Printable.of(each)));
             }
         }
-        if (host != null && !host.matches("[\\w.:-]+")) {
-            throw new CliException(ExitCode.USAGE, "--metadata-host is not a name or an address");
+        if (host != null && !host.matches("[\\w.-]+|\\p{XDigit}*(:[\\p{XDigit}.]*){2,}")) {
+            throw new CliException(
+                    ExitCode.USAGE, "--metadata-host needs a name or an address, without a port");
         }
         AdminConfig server = admin.load();
         Path password = checkedPassword();
@@ -109,6 +110,17 @@ final class CsiSecret implements Callable<Integer> {
                     pki + " lacks the CA's key: run this command on a host with a metadata server");
         }
         var authority = CertificateAuthority.load(pki);
+        if (outputDir != null) {
+            for (Path each :
+                    List.of(
+                            outputDir,
+                            outputDir.resolve("node"),
+                            outputDir.resolve("controller"))) {
+                if (Files.exists(each) && !Files.isDirectory(each)) {
+                    throw new CliException(ExitCode.USAGE, "not a directory: " + each);
+                }
+            }
+        }
         var secrets = new StringBuilder();
         for (String part : List.of("node", "controller")) {
             // Keeps the name of the certificate, because a running mount refuses another one.
@@ -120,6 +132,7 @@ final class CsiSecret implements Callable<Integer> {
                 secrets.append(secret(name + "-" + part, files));
             } else {
                 write(place, files);
+                System.out.println(place.resolve("client.yaml"));
             }
         }
         System.out.print(secrets);
@@ -152,11 +165,14 @@ final class CsiSecret implements Callable<Integer> {
                         : SecretFile.passwordOf(PasswordFile.defaultFile(admin.paths()), volume);
         try {
             var _ = Keyring.open(info.getKeyring().toByteArray(), PasswordFile.read(file));
-        } catch (FsException e) {
+        } catch (FsException _) {
             throw new CliException(
                     ExitCode.REFUSED,
-                    "%s does not have the password of '%s': give --password-file (%s)"
-                            .formatted(file, volume, e.getMessage()));
+                    "%s does not have the password of '%s'%s"
+                            .formatted(
+                                    file,
+                                    volume,
+                                    passwordFile == null ? ": give --password-file" : ""));
         }
         return file;
     }

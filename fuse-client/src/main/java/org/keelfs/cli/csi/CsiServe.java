@@ -13,6 +13,7 @@ import java.util.concurrent.Executors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.host.ThisHost;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
@@ -44,7 +45,7 @@ import picocli.CommandLine.Option;
         name = "serve",
         footer =
                 "%nExample: keelfs csi serve --endpoint /run/csi.sock --controller --config"
-                        + " csi/client.yaml --mount /mnt",
+                        + " csi/controller/client.yaml --mount /mnt",
         description = {
             "Runs the CSI driver until it is stopped by a signal.",
             "It serves the Controller service, the Node service, or both. The Helm chart runs this"
@@ -117,6 +118,7 @@ final class CsiServe implements Callable<Integer> {
         DaemonProcess.keepFilesPrivate();
         List<BindableService> services = new ArrayList<>(List.of(new IdentityService(name)));
         if (mountPoint != null) {
+            checkMount(MountTable.pointAt(mountPoint));
             String node = nodeId == null ? ThisHost.name() : nodeId;
             services.add(new CsiNodeService(node, mountPoint.toAbsolutePath(), calls));
         }
@@ -153,6 +155,21 @@ final class CsiServe implements Callable<Integer> {
                 "--driver-name must be a domain name of at most 63 characters");
     }
 
+    /** The mount may start later than the driver, so its absence is no error. */
+    private void checkMount(Path point) throws IOException {
+        if (!(MountTable.volumeAt(point) instanceof MountTable.VolumeMount mount)) {
+            LOG.warn("Keelfs is not mounted at {} yet; until it is, no pod gets a volume", point);
+            return;
+        }
+        require(
+                mount.point().equals(point) && mount.root().getNameCount() == 0,
+                "--mount needs the mount point of a whole volume");
+        require(
+                !isController || mount.volume().equals(options.hostSettings().volume()),
+                "%s has the volume '%s', but the controller uses another one"
+                        .formatted(point, mount.volume()));
+    }
+
     private static void require(boolean condition, String message) {
         if (!condition) {
             throw new CliException(ExitCode.USAGE, message);
@@ -179,6 +196,7 @@ final class CsiServe implements Callable<Integer> {
                     host.cert()
                             + " may not set quotas: give --config with the controller's files from `keelfs csi secret`");
         }
+        LOG.info("Opening the volume '{}' at {}", host.volume(), host.metadataHost());
         var server =
                 new AdminConnection(
                         new AdminConfig(
