@@ -18,6 +18,10 @@ declare -A TEMURIN_SHA256=(
 MAVEN_URL=https://repo.maven.apache.org/maven2/org/apache/maven/apache-maven/3.9.12/apache-maven-3.9.12-bin.tar.gz
 MAVEN_SHA256=fa2c9948729296c23afd18fd01a90f62cdda09a46191b54a8bc3764c2eee812e
 
+# What the tests with real kubelets run. Change the name of the directory when you change a version.
+KUBERNETES_TOOLS="$TOOL_CACHE/kubernetes-1.34.3"
+KUBERNETES_CONDA_PACKAGES=(kubernetes-server=1.34.3 kubernetes-node=1.34.3 kubernetes-client=1.34.3 kubernetes-helm=4.2.0 etcd=3.4.16)
+
 # A new host installs its updates after the first boot, and holds the locks of apt meanwhile.
 APT_LOCK_SECONDS_MAX=1800
 
@@ -119,6 +123,34 @@ unpack_archive() (
         fail "${said%%$'\n'*}"
     sync -f "$part/files"
     mv -T "$part/files" "$target"
+)
+
+# unpack_kubernetes: fills KUBERNETES_TOOLS with Kubernetes, Helm and etcd from conda-forge, and with Debian's container
+# runtime. That is only unpacked, because its package would start a service. The directory is complete or missing.
+# A failure prints what is lacking to standard output.
+unpack_kubernetes() (
+    local part="$TOOL_CACHE/.kubernetes.part" said package
+    fail() { echo "$*" && exit 1; }
+    [ ! -d "$KUBERNETES_TOOLS" ] || exit 0
+    command -v micromamba >/dev/null || fail "micromamba, which installs Kubernetes from conda-forge"
+    { mkdir -p "$TOOL_CACHE" 2>/dev/null && [ -w "$TOOL_CACHE" ]; } || fail "write access to $TOOL_CACHE"
+    exec 8<"$TOOL_CACHE"
+    await_lock 8 "another download"
+    [ ! -d "$KUBERNETES_TOOLS" ] || exit 0
+    # shellcheck disable=SC2064  # the variable is local
+    trap "rm -rf -- ${part@Q}" EXIT
+    rm -rf -- "$part" && mkdir "$part" && cd "$part" || exit
+    say "installing Kubernetes in $KUBERNETES_TOOLS"
+    said="$(with_progress installing micromamba create --yes --quiet --root-prefix "$part/mamba" --prefix "$part/files" \
+        --override-channels --channel conda-forge "${KUBERNETES_CONDA_PACKAGES[@]}")" ||
+        fail "Kubernetes from conda-forge (${said##*$'\n'})"
+    download() { run_apt downloading download containerd runc containernetworking-plugins; }
+    download || { run_apt "updating the package lists" update; download; } || fail "Debian's containerd ($APT_ERROR)"
+    for package in ./*.deb; do dpkg-deb --extract "$package" debian || fail "an intact $package"; done
+    { mv debian/usr/bin/{containerd,containerd-shim-runc-v2,ctr} debian/usr/sbin/runc files/bin && mv debian/usr/lib/cni files; } ||
+        fail "the usual files in Debian's containerd"
+    sync -f files
+    mv -T files "$KUBERNETES_TOOLS"
 )
 
 # ---- the JDK and Maven ----
