@@ -37,5 +37,8 @@ public final class Tags {
     /** The part of {@code --all} for long histories. */
     public static final String HISTORIES = "histories";
 
+    /** The part of {@code --all} for the Helm chart and the CSI driver with real kubelets. */
+    public static final String KUBERNETES = "kubernetes";
+
     private Tags() {}
 }
