@@ -27,7 +27,8 @@ nodeSelector:
 
 # The DaemonSet that mounts the Keelfs volume once on each node.
 mount:
-  # Further settings as SETTING=VALUE. `keelfs config describe mount` lists them.
+  # Further settings as SETTING=VALUE. `keelfs config describe mount` lists them. An upgrade cannot change those that
+  # need a new mount, such as noexec: the new pod then fails with the reason in its log, and the old one keeps serving.
   options: []
   # Do not set a memory limit: if the kernel kills this container, all pods on the node lose their volumes.
   resources:

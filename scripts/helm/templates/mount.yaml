@@ -45,10 +45,13 @@ spec:
           env:
             # This file is not in a volume, so that a restarted container does not find it.
             - {name: KEELFS_READY_FILE, value: /tmp/ready}
-          readinessProbe:
+          # The pod is ready once this probe has succeeded. A readiness probe could time out later on a busy node, and
+          # an update deletes an old pod that is not ready without waiting for the new one.
+          startupProbe:
             exec: {command: [test, -e, /tmp/ready]}
-            periodSeconds: 5
+            periodSeconds: 1
             timeoutSeconds: 5
+            failureThreshold: 86400
           securityContext: {privileged: true, runAsUser: 0}
           resources: {{- toYaml .Values.mount.resources | nindent 12 }}
           volumeMounts:
