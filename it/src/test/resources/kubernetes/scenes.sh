@@ -58,6 +58,7 @@ END
             --set 'imagePullSecrets={registry},mount.options={noatime},storageClass.mountOptions={noexec}'
     } | kubectl apply --dry-run=server --validate=strict --output name --filename - >objects.txt
     [ -z "$(sort objects.txt | uniq -d)" ] || die "two releases share an object: $(sort objects.txt | uniq -d)"
+    kubectl apply --dry-run=server --validate=strict --filename "$CHART/example.yaml"
 }
 
 start_keelfs() {
