@@ -42,6 +42,7 @@ cp -a '%{keelfs_files}'/. '%{buildroot}'
 /usr/lib/systemd/system/*
 /usr/sbin/*
 /usr/share/bash-completion/completions/keelfs
+/usr/share/keelfs
 %doc /usr/share/doc/keelfs
 %doc /usr/share/man/man1/*
 
