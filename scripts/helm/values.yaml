@@ -67,7 +67,7 @@ storageClass:
   default: false
   # Delete removes the files together with their claim. Retain keeps them.
   reclaimPolicy: Delete
-  # Any of ro, nosuid, nodev, noexec, noatime and nodiratime.
+  # Any of ro, nosuid, nodev and noexec.
   mountOptions: []
 
 snapshots:

@@ -58,7 +58,6 @@ END
             --set 'imagePullSecrets={registry},mount.options={noatime},storageClass.mountOptions={noexec}'
     } | kubectl apply --dry-run=server --validate=strict --output name --filename - >objects.txt
     [ -z "$(sort objects.txt | uniq -d)" ] || die "two releases share an object: $(sort objects.txt | uniq -d)"
-    kubectl apply --dry-run=server --validate=strict --filename "$CHART/example.yaml"
 }
 
 start_keelfs() {
@@ -67,13 +66,14 @@ start_keelfs() {
     await grep -q '^running' servers.log
 }
 
-# install_chart IMAGE_ARCHIVE: the image gets two tags, so that an upgrade has something to change.
+# install_chart IMAGE_ARCHIVE: the image gets two tags, so that an upgrade has something to change. It has a
+# shell, so it also stands in for the image of the example.
 install_chart() {
     local node image
     import_image "$1"
     for node in "${NODES[@]}"; do
         image="$(on "$node" ctr --namespace k8s.io images list --quiet | grep /keelfs:)"
-        on "$node" ctr --namespace k8s.io images tag "$image" docker.io/library/keelfs:{old,new}
+        on "$node" ctr --namespace k8s.io images tag "$image" docker.io/library/{keelfs:old,keelfs:new,busybox:1.37}
     done
     keelfs csi secret --volume main | kubectl apply --filename -
     helm install keelfs "$CHART" --set image=keelfs:old,sidecars.enabled=false
@@ -91,8 +91,8 @@ controller_socket() {
 
 # ---- applications ----
 
-# bind_claim ID BYTES: creates the claim "shared", and the PersistentVolume that csi-provisioner would create for it.
-bind_claim() {
+# create_volume ID BYTES: creates the PersistentVolume that csi-provisioner would create.
+create_volume() {
     kubectl apply --filename - <<END
 apiVersion: v1
 kind: PersistentVolume
@@ -102,7 +102,23 @@ spec:
   accessModes: [ReadWriteMany]
   capacity: {storage: $2}
   csi: {driver: csi.keelfs.org, volumeHandle: $1}
----
+END
+}
+
+# example_works ID BYTES: runs the example of docs/operations/kubernetes.md.
+example_works() {
+    create_volume "$@"
+    kubectl apply --filename "$CHART/example.yaml"
+    kubectl wait --for=condition=Available --timeout=5m deployment/keelfs-example
+    prints '^keelfs:main +1.0G' kubectl exec deployment/keelfs-example -- df -h /data
+    await prints '^2$' inside deployment/keelfs-example 'grep -o "keelfs-example.*" /data/log | sort -u | wc -l'
+    kubectl delete --filename "$CHART/example.yaml"
+}
+
+# bind_claim ID BYTES: creates the claim "shared" and its PersistentVolume.
+bind_claim() {
+    create_volume "$@"
+    kubectl apply --filename - <<END
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata: {name: shared}

@@ -75,6 +75,7 @@ final class KubernetesTest {
         Path socket = shortDirectory.resolve("csi.sock");
         Files.createSymbolicLink(socket, Path.of(scene("controller_socket").strip()));
         try (var controller = new CsiClient(socket)) {
+            scene("example_works " + controller.create("pvc-0", LARGE_BYTES) + " " + LARGE_BYTES);
             String id = controller.create("pvc-1", SMALL_BYTES);
             scene("bind_claim " + id + " " + SMALL_BYTES);
             scene("start_applications");
