@@ -31,7 +31,8 @@ import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
  *
  * <p>A file that is still the same inode is changed in place. Any other file is created under a
  * temporary name and renamed when it is complete. The temporary name is derived from the final one,
- * so that the next run removes what an interrupted run left behind.
+ * so that the next run removes what an interrupted run left behind. It also contains the time of
+ * the snapshot, so that it differs from any such leftover in the snapshot itself.
  */
 final class FileRestore {
     /**
@@ -243,6 +244,8 @@ final class FileRestore {
         Name temporary =
                 Name.of(
                         TEMPORARY_PREFIX
+                                + order.from().getCreatedMs() / 1000
+                                + "-"
                                 + HexFormat.of()
                                         .formatHex(
                                                 Sha256.begin().digest(name.path().name().bytes()),

@@ -97,11 +97,13 @@ final class BackupToolsTest {
     void anInterruptedRestoreEndsWithItsAdvice() {
         run(
                 """
-                for f in $(seq 1000 1999); do echo $f >$A/$f; done; admin snapshot create $N; rm $A/*
+                for f in $(seq 1000 1999); do echo $f >$A/$f; done
+                hash=$(printf 1999 | sha256sum | head -c 32); mkdir $A/.keelfs-restore-$hash
+                created=$(admin snapshot create $N --json | grep -o '[0-9-]*T[0-9:]*Z'); rm $A/*
                 $KEELFS restore $A --from $N --dir $D >printed 2>said & restore=$!
                 await '[ -n "$(ls $B)" ]'; kill $restore; wait $restore || true
                 is "$(<said)" "interrupted: run the command again to finish the restore; the undo above is for both runs"
-                touch $A/.keelfs-restore-$(printf 1999 | sha256sum | head -c 32)
+                touch $A/.keelfs-restore-$(date -d $created +%s)-$hash
                 exits 0 admin restore $A --from $N; is "$(grep Removed said)" ''
                 diff -r $D/mnt1/.snapshots/$N/$N $A
                 """);
