@@ -5,7 +5,6 @@ import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
@@ -120,8 +119,16 @@ public final class Successor {
     private Mount takeOver() throws IOException {
         Runtime.getRuntime().addShutdownHook(new Thread(this::onSignal, "keelfs-stop"));
         Supervisor.Purpose purpose = supervisor.purpose();
-        long diedNs = prepare(purpose);
-        ReleasedSession released = supervisor.readHandover().orElse(null);
+        long diedNs;
+        ReleasedSession released;
+        try {
+            diedNs = prepare(purpose);
+            released = supervisor.readHandover().orElse(null);
+        } catch (IOException | RuntimeException e) {
+            // The shutdown hook would wait for the end of this phase.
+            boolean _ = phase.compareAndSet(Phase.ASKING, Phase.PREPARING);
+            throw e;
+        }
         Phase next = released == null ? Phase.AFTER_CRASH : Phase.AFTER_RESTART;
         if (phase.updateAndGet(now -> now == Phase.CANCELLED ? now : next) != next) {
             throw new FsException(Errno.EINTR, "the restart was cancelled");
@@ -173,13 +180,16 @@ public final class Successor {
             supervisor.onStandbyReady();
         }
         while (Supervisor.isServedBy(predecessor, head.getSupervisor())) {
+            if (adopts && !supervisor.isAlive()) {
+                exitUnlessAdopted();
+            }
             if (refusal.isDone()) {
                 throw withdraw(refusal.join());
             }
             Poll.pause(PREDECESSOR_POLL);
         }
         // Without the supervisor, a running predecessor would look as if it had ended.
-        FsException.require(supervisor.isAlive(), Errno.EIO, "the supervisor was killed");
+        FsException.require(adopts || supervisor.isAlive(), Errno.EIO, "the supervisor was killed");
         if (!isAdopted()) {
             throw withdraw("another process has replaced its old one first");
         }
@@ -207,7 +217,6 @@ public final class Successor {
     /** Leaves the mount to its present supervisor. Returns the exception that ends this process. */
     private FsException withdraw(String why) {
         supervisor.onEnding();
-        phase.set(Phase.PREPARING);
         return new FsException(
                 Errno.EIO, head.getMountPoint() + " was not taken over: " + Printable.of(why));
     }
@@ -311,17 +320,22 @@ public final class Successor {
 
     private boolean isAdopted() {
         try {
-            return supervisor.readHead().getSupervisor() == supervisor.pid();
+            return supervisor.isParent(supervisor.readHead().getSupervisor());
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
-    private void onSignal() {
-        if (phase.get() == Phase.ASKING && !isAdopted()) {
-            // The running process checks that this one is alive just before it hands over.
-            Objects.requireNonNull(opened).stack().abandon();
+    /** The running process checks that this one is alive just before it hands over. */
+    private void exitUnlessAdopted() {
+        if (!isAdopted()) {
             Runtime.getRuntime().halt(INTERRUPTED);
+        }
+    }
+
+    private void onSignal() {
+        if (phase.get() == Phase.ASKING) {
+            exitUnlessAdopted();
         }
         while (phase.get() == Phase.ASKING) {
             Poll.pause(PREDECESSOR_POLL);

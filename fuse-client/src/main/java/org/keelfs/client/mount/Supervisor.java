@@ -157,6 +157,16 @@ public final class Supervisor {
         return parentOf(ProcessHandle.current().pid()) == pid;
     }
 
+    /** Whether a process is this supervisor, or has become the parent after it was killed. */
+    boolean isParent(long process) {
+        return process == pid || process == parentOf(ProcessHandle.current().pid());
+    }
+
+    /** {@link ProcessHandle#isAlive} is true for a process that its parent has yet to reap. */
+    private static boolean isZombie(long process) throws IOException {
+        return Processes.status((int) process).getOrDefault("State", "").startsWith("Z");
+    }
+
     /** Returns 0 if the process is gone. */
     private static long parentOf(long process) {
         try {
@@ -175,7 +185,7 @@ public final class Supervisor {
             return false;
         }
         try (Stream<Path> threads = Files.list(Path.of("/proc/" + process + "/task"))) {
-            return !Processes.status((int) process).getOrDefault("State", "").startsWith("Z")
+            return !isZombie(process)
                     || threads.map(thread -> Integer.parseInt(thread.getFileName().toString()))
                             .map(Processes::program)
                             .anyMatch(name -> name.startsWith(KernelMount.READER_NAME));
@@ -301,7 +311,10 @@ public final class Supervisor {
      */
     void handOverAndExit(ReleasedSession released, ProcessHandle next) throws IOException {
         long nextSupervisor = parentOf(next.pid());
-        FsException.require(nextSupervisor != 0, Errno.EIO, "the new process has exited");
+        FsException.require(
+                nextSupervisor != 0 && !isZombie(next.pid()),
+                Errno.EIO,
+                "the new process has exited");
         var bytes = new ByteArrayOutputStream();
         released.writeDelimitedTo(bytes);
         Files.write(handover, bytes.toByteArray());
