@@ -30,6 +30,9 @@ public final class WriteErrors {
 
     private @Nullable Errno last;
 
+    /** The error count when an application last set the size of the file. */
+    private int beforeResize;
+
     WriteErrors(InodeId inode, MountRecord record) {
         this.inode = inode;
         this.record = record;
@@ -76,6 +79,23 @@ public final class WriteErrors {
     /** The last error if the handle has not reported all errors, else null. */
     public synchronized @Nullable Errno after(int toldCount) {
         return toldCount == count ? null : last;
+    }
+
+    /**
+     * Like {@link #after}, but only if the lost data may have been beyond the end of the file. That
+     * is not so if an application has set the size since.
+     */
+    public synchronized @Nullable Errno beyondEndAfter(int toldCount) {
+        return beforeResize == count ? null : after(toldCount);
+    }
+
+    /**
+     * Records that an application has set the size of the file.
+     *
+     * @param countBefore the {@link #count} before the call began
+     */
+    public synchronized void onResized(int countBefore) {
+        beforeResize = countBefore;
     }
 
     /** Marks all errors so far as reported by a handle, and returns their number. */

@@ -205,6 +205,7 @@ final class AttributeOperations {
             locks.check(change.handle());
             writers.beforeWrite(call, state);
             OwnedFile file = state.owned();
+            int errorsBefore = state.errors.count();
             Attributes resized;
             boolean mayDecide =
                     known.flags() == 0 && change.isLikeWrite() && !reservation.needsServer();
@@ -216,6 +217,7 @@ final class AttributeOperations {
                 resized = apply(call, state, change, reservation.needsServer());
             }
             file.wasTruncated = true;
+            state.errors.onResized(errorsBefore);
             reservation.use();
             return resized;
         }
@@ -329,8 +331,10 @@ final class AttributeOperations {
         var change =
                 new AttributeChange(
                         null, null, null, 0L, null, null, null, 1, call.mustKillSuidGid());
+        int errorsBefore = state.errors.count();
         resize(state, 0);
         var _ = apply(call, state, change, false);
+        state.errors.onResized(errorsBefore);
     }
 
     /** Changes the size. The caller uses the WRITE lease. */

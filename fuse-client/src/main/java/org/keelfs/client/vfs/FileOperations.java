@@ -521,7 +521,7 @@ final class FileOperations {
      */
     private void requireNoGap(FileState state, long handle, long at) {
         FileHandle open = at > state.owned().size() ? handles.file(handle) : null;
-        Errno lost = open == null ? null : state.errors.after(open.errorsSeen());
+        Errno lost = open == null ? null : state.errors.beyondEndAfter(open.errorsSeen());
         if (lost != null) {
             throw state.lostWrite(lost);
         }

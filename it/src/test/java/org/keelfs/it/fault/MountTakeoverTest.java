@@ -158,6 +158,26 @@ final class MountTakeoverTest {
                 """);
     }
 
+    /** SQLite rebuilds its shared memory file after a crash, and never calls fsync(2) on it. */
+    @Test
+    void aDatabaseCanBeOpenedAgainAfterItsWriterHasLostChanges() {
+        run(
+                """
+                mount_here main --dir $D; A=$PWD/m/$N
+                setsid -w python3 - $A <<'END' & writer=$!
+                import os, sqlite3, sys, time
+                db = sqlite3.connect(sys.argv[1] + "/db", isolation_level=None)
+                db.executescript("pragma journal_mode=wal; create table t(n); insert into t values (1)")
+                db.executescript("pragma synchronous=off; insert into t values (2)")
+                open("ready", "w"); time.sleep(600)
+                END
+                await '[ -e ready ]'; kill -9 $(children); stat -f m >/dev/null; await 'grep -q db-shm log'
+                kill $writer; wait $writer || true
+                is "$(setsid -w sqlite3 $A/db 'pragma integrity_check; select min(n) from t' | xargs)" 'ok 1'
+                $KEELFS umount --force m || true; wait $mounter || true
+                """);
+    }
+
     /** A connection in WAL mode always holds two locks, and has modified its shared memory. */
     @Test
     void idleApplicationsKeepTheirLocksAndMappedPagesAcrossACrash() {
@@ -264,10 +284,15 @@ final class MountTakeoverTest {
                 cp $D/secret/volume.pass pass; chmod 600 pass; echo wrong >wrong; chmod 600 wrong
                 next() { KEELFS_READY_FILE=$PWD/ready.$1 unshare --mount --propagation unchanged $KEELFS mount --take-over --dir $D -o password-file=${2:-pass} main $PWD/m >log.$1 2>&1 & }
                 mount_here main --take-over --dir $D; exec 7>m/$N/f; flock 7; echo one >&7
+                # The old process cannot hand over before it has saved its data.
+                round=0; for how in TERM KILL; do
+                    round=$((round + 1)); echo old >m/$N/g; sync m/$N/g; signal STOP node1 node2 node3; echo new 1<>m/$N/g
+                    next 0 7>&-; await "[ \\$(grep -c 'Restarting the mount' log) = $round ]"; adopter=$(xargs </proc/$!/task/$!/children)
+                    kill -$how $!; await "! grep -qs . /proc/$adopter/cmdline"; signal CONT node1 node2 node3
+                    await "[ \\$(grep -c 'this process continues' log) = $round ]"
+                done
                 (until [ -e stop ]; do fio --name=v --directory=m/$N --size=2m --rw=randwrite --verify=crc32c --verify_state_save=0 >fio.log; done) 7>&- & load=$!
                 next 0 wrong 7>&-; exits 5 wait $!; [ ! -e ready.0 ]
-                next 0 7>&-; await 'grep -q "Restarting the mount" log'; kill $!; exits 130 wait $!
-                await 'grep -q "this process continues" log'
                 for i in 1 2; do
                     next $i 7>&-; new=$!; await "[ -e ready.$i ]"
                     await '[ -z "$(children)" ]'; kill $mounter; wait $mounter; mounter=$new
