@@ -79,7 +79,7 @@ final class KeelfsTest {
                                         Keelfs.commandLine(name)
                                                 .parseArgs(
                                                         footer.replaceAll(
-                                                                        "(?s).*Example: keelfs | >.*",
+                                                                        "(?s).*Example: keelfs | [>|].*",
                                                                         "")
                                                                 .split(" "));
                             }
