@@ -103,7 +103,8 @@ final class CallCountsTest {
 
     @Test
     void aHandOff() {
-        run("mkdir queue");
+        // After this change, B's kernel caches no entry of the root for KernelNames.QUIET_NS.
+        run("mkdir queue; ls $B/queue; sleep 1");
         var calls = trace("A B", "put(qq($A/queue/$_)); get(qq($B/queue/$_))");
         assertAtMost(calls, "A fuse", "LOOKUP GETATTR CREATE WRITE FLUSH RELEASE");
         assertAtMost(calls, "A rpc", "SUBMIT LAYOUT SECTORS SECTORS SECTORS SUBMIT RETURN_LEASE");
