@@ -177,6 +177,7 @@ final class CallCountsTest {
     void aColdReadOfScatteredFiles() {
         run(
                 "mkdir -p cold/{1..200}; for d in cold/*; do printf %3000s >$d/f; done; sync cold/*/f; stat $B/cold/*");
+        run("sleep 1"); // See aHandOff.
         var calls = trace("B", "get(qq($B/cold/$_/f))");
         assertAtMost(calls, "B fuse", "LOOKUP LOOKUP GETATTR OPEN READ FLUSH RELEASE");
         assertAtMost(calls, "B rpc", "LOOKUP SECTORS");

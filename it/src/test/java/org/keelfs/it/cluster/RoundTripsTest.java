@@ -310,10 +310,12 @@ final class RoundTripsTest {
             }
             appendLine(logs);
             double _ = callsForEach(2, "du -s logs");
-            double before = sum("keelfs_rpc_calls_total", "mount1");
+            // The write-back of the lines may begin at any time, so its calls do not count.
+            String acquisitions = "keelfs_rpc_calls_total{method=\"acquire";
+            double before = sum(acquisitions, "mount1");
             appendLine(logs);
-            double calls = (sum("keelfs_rpc_calls_total", "mount1") - before) / 200;
-            assertTrue(calls < OTHERS, calls + " calls for each append");
+            double calls = (sum(acquisitions, "mount1") - before) / 200;
+            assertTrue(calls > 0 && calls < OTHERS, calls + " lease requests for each append");
             double _ = callsForEach(2, "[ $(cat logs/*/* | grep -cx line) = 400 ]");
         } finally {
             for (FileChannel log : logs) {
