@@ -12,7 +12,10 @@ import org.keelfs.csi.proto.CsiProto.VolumeCapability;
 import org.keelfs.csi.proto.CsiProto.VolumeCapability.AccessMode.Mode;
 import org.keelfs.fuse.kernel.MountFlag;
 
-/** Decides which ways of using a volume the driver supports. Stateless. */
+/**
+ * Checks the volume capabilities of a CSI request (access mode, access type and mount options)
+ * against what the driver supports. Stateless.
+ */
 final class Capabilities {
     private static final Map<String, MountFlag> FLAGS =
             Map.of(

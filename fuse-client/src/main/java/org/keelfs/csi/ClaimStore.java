@@ -49,9 +49,9 @@ import org.slf4j.LoggerFactory;
  * /deleted/RANDOM   a directory that {@link Trash} is emptying
  * </pre>
  *
- * <p>A directory enters and leaves /claims or /copies by one rename, so that a process can be
- * killed at any step. Its description is in an extended attribute, out of the reach of pods.
- * Thread-safe, if only one call at a time changes the same ID.
+ * <p>A directory enters and leaves /claims or /copies by one rename, so that a crash never leaves
+ * an incomplete one there. Its size, source and creation time are in an extended attribute, out of
+ * the reach of pods. Thread-safe, if only one call at a time changes the same ID.
  */
 public final class ClaimStore {
     private static final Logger LOG = LoggerFactory.getLogger(ClaimStore.class);

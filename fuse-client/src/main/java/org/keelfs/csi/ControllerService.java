@@ -40,7 +40,7 @@ import org.keelfs.csi.proto.CsiProto.VolumeSnapshot;
 
 /**
  * The Controller service of the CSI specification: creates, expands, copies and deletes volumes.
- * Each call may be repeated. The status codes are those of the specification. Thread-safe.
+ * Each call is idempotent. The status codes are those of the specification. Thread-safe.
  */
 public final class ControllerService extends ControllerGrpc.ControllerImplBase {
     /** The size of a volume whose request names none. */

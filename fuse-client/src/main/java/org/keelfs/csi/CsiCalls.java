@@ -25,10 +25,10 @@ import org.slf4j.LoggerFactory;
 /**
  * Runs the work of CSI calls, which may take much longer than their callers wait.
  *
- * <p>The sidecars give a call 10 s, and take most errors to mean that nothing was created. Work
- * that outlasts its call therefore continues, and the call fails with ABORTED. A repetition of the
- * call waits for the same work and gets its failure, so that the cause reaches {@code kubectl
- * describe}. Only one piece of work runs for an object at a time. Thread-safe.
+ * <p>The CSI sidecar containers wait 10 s for a call, and take most errors to mean that nothing was
+ * created. Work that outlasts its call therefore continues, and the call fails with ABORTED. A
+ * repetition of the call waits for the same work and gets its failure, so that the cause reaches
+ * {@code kubectl describe}. Only one piece of work runs for an object at a time. Thread-safe.
  */
 public final class CsiCalls {
     private static final Logger LOG = LoggerFactory.getLogger(CsiCalls.class);

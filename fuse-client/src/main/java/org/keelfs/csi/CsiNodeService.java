@@ -34,8 +34,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The Node service of the CSI specification: gives pods bind mounts of directories of the node's
- * one Keelfs mount. It has neither state nor keys, so it can be replaced at any time. Thread-safe.
+ * The Node service of the CSI specification: bind-mounts directories into pods, all from a single
+ * Keelfs mount on each node. It has neither state nor keys, so it can be replaced at any time.
+ * Thread-safe.
  */
 public final class CsiNodeService extends NodeGrpc.NodeImplBase {
     private static final Logger LOG = LoggerFactory.getLogger(CsiNodeService.class);

@@ -10,7 +10,10 @@ import org.keelfs.csi.proto.RegistrationGrpc;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Introduces the driver to kubelet, in place of the sidecar node-driver-registrar. Never waits. */
+/**
+ * Registers the driver with kubelet, so that the sidecar node-driver-registrar is not needed. Never
+ * waits.
+ */
 public final class RegistrationService extends RegistrationGrpc.RegistrationImplBase {
     private static final Logger LOG = LoggerFactory.getLogger(RegistrationService.class);
 

@@ -5,8 +5,9 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 
 /**
- * The reply to {@link MountInspector#RESTART} and {@link MountInspector#RESTART_STATE}, as JSON. A
- * command reads it from processes of the previous and the next release too.
+ * The reply to {@link MountInspector#RESTART} and {@link MountInspector#RESTART_STATE}, as JSON.
+ * The format must stay compatible, because during an upgrade the command and the mount can run
+ * different releases.
  *
  * @param pid the process that serves the mount
  * @param version the release of that process

@@ -4,9 +4,9 @@ import java.util.Map;
 import org.keelfs.base.BoundedMap;
 
 /**
- * Recognizes application threads that do nothing but wait for the server in shared directories. A
- * lease serves hundreds of their calls per round trip, so it pays even if other mounts recall it
- * soon. Thread-safe.
+ * Recognizes application threads that do nothing but wait for the server in shared directories.
+ * Under a READ or WRITE lease, the mount serves hundreds of their calls per round trip, so that
+ * lease is worth getting even if other mounts recall it soon. Thread-safe.
  */
 final class TightLoops {
     /** A thread is in a tight loop after this many calls without a pause. */

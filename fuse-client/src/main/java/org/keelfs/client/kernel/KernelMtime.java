@@ -7,8 +7,8 @@ import java.util.function.Supplier;
  * Keeps the kernel from dropping all pages of a file after each write. A write makes the kernel ask
  * for the attributes before its next read, and a new modification time in the reply makes it drop
  * the pages (FUSE_AUTO_INVAL_DATA). That protects against other mounts, but is needless after a
- * write that went through those very pages. Such a request therefore gets the time that the kernel
- * already has, and may not cache it, so that stat(2) still asks and gets the true time.
+ * write that went through those very pages. The reply therefore repeats the time that the kernel
+ * already has, and must not be cached, so that stat(2) still asks and gets the true time.
  * Thread-safe.
  */
 public final class KernelMtime {

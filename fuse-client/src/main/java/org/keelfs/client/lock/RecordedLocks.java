@@ -20,8 +20,8 @@ import org.keelfs.model.SessionId;
  * The file locks that applications held on one inode when the process of their mount crashed, as
  * the mount's record has them.
  *
- * @param recorded the locked ranges, in the sessions in which they were recorded. The ranges of a
- *     call that was in progress may overlap.
+ * @param recorded the locked ranges, each with the session that held it when it was recorded. The
+ *     ranges of a call that was in progress may overlap.
  * @param pending the requests to which the server had not replied
  */
 public record RecordedLocks(

@@ -7,15 +7,15 @@ import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.restart.MountRecord;
 
 /**
- * What a {@link ClientStack} gets from the kernel adapter above it.
+ * The objects that the kernel adapter supplies to the {@link ClientStack} below it.
  *
  * @param activity counts the operations of applications
  * @param kernel the kernel's caches
  * @param jobs the jobs of the processes that use the adapter
  * @param record keeps what a successor of this process needs to know
  * @param isSuccessor whether the client is going to take over an existing mount. It then starts
- *     with a trial session that proves its settings and keys, and that {@link SessionTakeover}
- *     replaces.
+ *     with a trial session, which shows that its settings and keys work. {@link SessionTakeover}
+ *     later replaces that session.
  */
 public record AdapterParts(
         Activity activity, KernelCache kernel, Jobs jobs, MountRecord record, boolean isSuccessor) {

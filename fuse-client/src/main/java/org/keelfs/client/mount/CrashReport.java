@@ -17,8 +17,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Logs the files that have lost changes or locks in a crash. The mount's record has no names, so
- * this class searches the directories for them. It runs once, on a thread of its own.
+ * Logs the files that have lost changes or locks in a crash. The mount's record has only their
+ * inode numbers, so this class searches the directories for their names. It runs once, on a thread
+ * of its own.
  */
 final class CrashReport implements Runnable {
     private static final Logger LOG = LoggerFactory.getLogger(CrashReport.class);

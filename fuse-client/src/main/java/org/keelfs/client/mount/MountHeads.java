@@ -13,7 +13,11 @@ import org.keelfs.model.InodeId;
 import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.proto.RestartProto.MountHead;
 
-/** Builds and checks the description of a mount that all of its processes share. Stateless. */
+/**
+ * Builds and checks the <em>head</em> of a mount: the file from which a successor process learns
+ * the volume, the settings and the parameters of the FUSE connection (docs/design/restart.md).
+ * Stateless.
+ */
 final class MountHeads {
     /** The format of restart.proto and of the mount's record (docs/design/releases.md). */
     private static final int FORMAT = 1;

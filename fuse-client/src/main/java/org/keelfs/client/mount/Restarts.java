@@ -21,8 +21,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Serves {@code keelfs mount --restart} in the running process of a mount: has the supervisor start
- * a standby process, releases the session to it, and exits. Guarded by its own monitor.
+ * Serves {@code keelfs mount --restart} in the running process of a mount. It asks the supervisor
+ * to start a standby process, hands the session over to that process, and exits. Guarded by its own
+ * monitor.
  */
 final class Restarts {
     private static final Logger LOG = LoggerFactory.getLogger(Restarts.class);

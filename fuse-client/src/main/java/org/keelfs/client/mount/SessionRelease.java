@@ -24,9 +24,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The first half of a planned restart (docs/design/restart.md): brings a mount to rest, and
- * describes its session for the successor. If that fails, the mount continues as before. Only one
- * thread may use it at a time.
+ * The first half of a planned restart (docs/design/restart.md): holds back new requests, saves all
+ * changes, and describes the mount's session so that the successor can continue it. If that fails,
+ * the mount continues as before. Only one thread may use it at a time.
  */
 public final class SessionRelease {
     private static final Logger LOG = LoggerFactory.getLogger(SessionRelease.class);

@@ -32,8 +32,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Starts a process that takes over an existing mount, after a planned restart or a crash
- * (docs/design/restart.md). It never unmounts the file system because of a failure of its own: the
- * previous process is either still running, or the supervisor tries again.
+ * (docs/design/restart.md). If this process fails, it leaves the file system mounted, because
+ * either the previous process is still running or the supervisor will start another one.
  */
 public final class Successor {
     private static final Logger LOG = LoggerFactory.getLogger(Successor.class);

@@ -19,8 +19,8 @@ import org.keelfs.namespace.NamespaceCommand;
  * lease that came with it. The mount's own commands recall nothing, and are announced with {@link
  * #beginChange} instead.
  *
- * <p>Replies are learned on the event loop, in the order in which the server sent them. A reply
- * that arrives after that of a command has therefore seen the command. Thread-safe.
+ * <p>Replies are processed on the event loop, in the order in which the server sent them. A reply
+ * that arrives after the reply to a command therefore includes that command's effect. Thread-safe.
  */
 public final class CoveredNames {
     /** Maximum number of entries, at about 200 bytes each. */

@@ -6,8 +6,9 @@ import org.keelfs.lock.RangeLock;
 import org.keelfs.model.InodeId;
 
 /**
- * An entry of the {@link MountRecord}. A job is given by its POSIX session ID, or by 0 for callers
- * that cannot be stopped.
+ * An entry of the {@link MountRecord}: something that the next process of the mount must know if
+ * this one crashes, such as an open handle or a lock. A job is identified by its POSIX session ID,
+ * or by 0 for callers that cannot be stopped.
  */
 public sealed interface Fact {
     /**

@@ -27,9 +27,10 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 
 /**
- * Converts a fact to the words of its slot, and back. The first word is the kind of the fact, and
- * its components follow in the order of their declaration. The next release reads these words, so a
- * kind keeps its number and its layout. Stateless.
+ * Converts a fact to the 64-bit words of its slot in the {@link MountRecord}, and back. The first
+ * word is the kind of the fact, and its components follow in the order of their declaration. The
+ * next release reads these words, so the number and the layout of a kind must never change.
+ * Stateless.
  */
 final class FactCodec {
     // The flags of a lock.

@@ -16,13 +16,13 @@ import org.slf4j.LoggerFactory;
 
 /**
  * A set of {@link Fact}s in memory that outlives the process of a mount. Each part of the mount
- * adds a fact before it sends the reply that depends on it, so that a successor finds the fact
- * whenever this process is killed. Updating the set takes no system call. Guarded by its own
+ * adds a fact before it sends the reply that depends on it, so that a successor finds the fact no
+ * matter when this process is killed. Updating the set takes no system call. Guarded by its own
  * monitor, under which no other lock is taken.
  *
  * <p>The memory is an array of slots of eight 64-bit words, in the byte order of the host. The
- * first word of a slot is 0 while the slot is free, and is written last. The first word of slot 0
- * is not 0 if a fact is missing for lack of memory.
+ * first word of a slot is 0 while the slot is free, and is written last. A nonzero first word in
+ * slot 0 means that the record is incomplete, because there was no memory for a fact.
  */
 public final class MountRecord {
     private static final Logger LOG = LoggerFactory.getLogger(MountRecord.class);

@@ -32,8 +32,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Implements reads and writes under a DIRECT lease, which several mounts hold at once
  * (docs/design/sharing.md). They bypass all caches, and are atomic for each sector rather than for
- * each call. The modification time and the count of blocks follow about once a second, and before
- * the lease is returned. Thread-safe.
+ * each call. The modification time and the count of blocks are reported to the metadata server
+ * about once a second, and before the lease is returned. Thread-safe.
  */
 final class DirectOperations {
     private static final Logger LOG = LoggerFactory.getLogger(DirectOperations.class);
