@@ -674,6 +674,7 @@ public final class MetadataSession implements AutoCloseable {
             admission.onAdmitted();
             listener.onKeys(reply.getKeys());
             listener.onRevoked(reply.getRevokedNodesList());
+            listener.onNodeAddresses(reply.getUnreachableNodesList());
             if (s.isExtendedBy(request, reply)) {
                 extendTerm(s, askedNs);
             }

@@ -7,6 +7,7 @@ import org.keelfs.wire.proto.MetadataProto.LockNoticeRequest;
 import org.keelfs.wire.proto.MetadataProto.MountReport;
 import org.keelfs.wire.proto.MetadataProto.NewestKeys;
 import org.keelfs.wire.proto.MetadataProto.Recall;
+import org.keelfs.wire.proto.MetadataProto.Replica;
 import org.keelfs.wire.proto.MetadataProto.Revocation;
 
 /** Receives the events of a session. A method may wait, unless its comment forbids it. */
@@ -31,6 +32,9 @@ public interface SessionListener {
 
     /** The server names the revoked storage nodes, before any lease is extended. */
     default void onRevoked(List<Revocation> nodes) {}
+
+    /** Delivers the current addresses of nodes that the mount cannot reach. Never waits. */
+    default void onNodeAddresses(List<Replica> nodes) {}
 
     /** The diagnosis of this mount for a bug report. Waits. */
     DiagnoseReply diagnose();

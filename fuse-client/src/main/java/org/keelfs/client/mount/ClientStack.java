@@ -73,6 +73,7 @@ import org.keelfs.wire.proto.MetadataProto.LockNoticeRequest;
 import org.keelfs.wire.proto.MetadataProto.MountReport;
 import org.keelfs.wire.proto.MetadataProto.NewestKeys;
 import org.keelfs.wire.proto.MetadataProto.Recall;
+import org.keelfs.wire.proto.MetadataProto.Replica;
 import org.keelfs.wire.proto.MetadataProto.Revocation;
 import org.keelfs.wire.proto.PeopleProto.NamedId;
 import org.keelfs.wire.proto.PeopleProto.ResolveNamesRequest;
@@ -551,6 +552,13 @@ public final class ClientStack implements AutoCloseable {
         public void onKeys(NewestKeys keys) {
             if (serving) {
                 keeper.onKeys(keys.getGeneration(), keys.getSlot());
+            }
+        }
+
+        @Override
+        public void onNodeAddresses(List<Replica> addresses) {
+            if (serving) {
+                addresses.forEach(nodes::learn);
             }
         }
 

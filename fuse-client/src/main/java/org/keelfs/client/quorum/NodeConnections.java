@@ -63,8 +63,8 @@ public final class NodeConnections implements AutoCloseable {
         this.relay = new WriteRelay(this, config);
     }
 
-    /** Remembers what a layout says of a node. The node may have moved. */
-    void learn(Replica replica) {
+    /** Remembers what the metadata server says of a node, which may have a new address. */
+    public void learn(Replica replica) {
         var node = new NodeId(replica.getNode());
         learnAddress(node, replica);
         distances.learn(node, replica);

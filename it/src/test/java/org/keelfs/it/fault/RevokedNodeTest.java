@@ -35,4 +35,21 @@ final class RevokedNodeTest {
                     """);
         }
     }
+
+    @Test
+    void aMountFindsANodeThatIsTrustedAgainWithoutAskingForALayout() throws IOException {
+        try (var hosts = new HostScripts(Cluster.builder().nodes(3).mounts(2), directory)) {
+            hosts.run(
+                    """
+                    admin cluster revoke node3; shows 'certificate of node3 is revoked'
+                    # This is the first layout of mount1, so the mount does not learn the port of node3.
+                    exec 3>$A/f; for i in 1 2 3 4 5 6 7 8; do echo $i >&3; sync $A/f; sleep 1; done
+                    end TERM node3; $KEELFS pki issue node3=node --pki $D/pki; start node3
+                    for ((end = SECONDS + 25; SECONDS < end; )); do
+                        admin status >said || true; ! says firewall 2>/dev/null || { cat said >&2; false; }
+                    done
+                    shows '^healthy'
+                    """);
+        }
+    }
 }

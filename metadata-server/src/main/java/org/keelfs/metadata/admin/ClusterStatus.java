@@ -190,11 +190,15 @@ public final class ClusterStatus {
 
     /**
      * Adds to each node the number of mounts that cannot reach it. A disconnected mount may be
-     * dead, so its last report is ignored.
+     * dead, so its last report is ignored. So are the reports on a node that has only just
+     * returned, because they may describe its absence.
      */
     private void addCutOffMounts(StatusReply.Builder reply, boolean withNames) {
         Map<Integer, NodeStatus.Builder> byNumber = new HashMap<>();
         reply.getNodesBuilderList().forEach(node -> byNumber.put(node.getNode(), node));
+        nodes.all().stream()
+                .filter(node -> !node.isSteady())
+                .forEach(node -> byNumber.remove(node.row().id().value()));
         for (Session session : sessions.all()) {
             for (int number : session.activity().unreachableNodes()) {
                 NodeStatus.Builder node = byNumber.get(number);

@@ -13,9 +13,16 @@ final class NodeContact {
     /** One probe may fail because the node has just restarted. */
     private static final int FAILED_PROBES_MAX = 2;
 
+    /**
+     * After this many probes, which take 12 s, every mount has had time to learn the address of a
+     * returned node, to probe it, and to report the result.
+     */
+    private static final int STEADY_PROBES = 5;
+
     private @Nullable RpcPeer connection;
     private boolean closed;
     private int failedProbes;
+    private int answeredProbes;
 
     /** The rack and host in the node's last registration with this server. */
     NodeRow.@Nullable Location claimed;
@@ -35,10 +42,16 @@ final class NodeContact {
         return failedProbes >= FAILED_PROBES_MAX;
     }
 
+    /** Whether the node has been responding at its port for so long that all mounts know it. */
+    boolean isSteady() {
+        return answeredProbes >= STEADY_PROBES;
+    }
+
     /** Resets the state, because a new process may listen at another port. */
     void onRegistered() {
         closed = false;
         failedProbes = 0;
+        answeredProbes = 0;
     }
 
     void onConnected(RpcPeer peer) {
@@ -53,5 +66,6 @@ final class NodeContact {
 
     void onProbed(boolean answered) {
         failedProbes = answered ? 0 : Math.min(failedProbes + 1, FAILED_PROBES_MAX);
+        answeredProbes = answered ? Math.min(answeredProbes + 1, STEADY_PROBES) : 0;
     }
 }

@@ -167,6 +167,14 @@ public final class NodeTable {
             return contact.isUnreachable();
         }
 
+        /**
+         * Whether the node has been responding to this server for so long that a mount which still
+         * cannot reach it has a problem of its own.
+         */
+        public boolean isSteady() {
+            return contact.isSteady();
+        }
+
         public NodeRow row() {
             return row;
         }

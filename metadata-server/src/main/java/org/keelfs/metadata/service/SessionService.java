@@ -29,6 +29,7 @@ import org.keelfs.metadata.users.Accounts;
 import org.keelfs.metadata.users.Members;
 import org.keelfs.metadata.users.OpenWithPrivilegesTransaction;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.NodeId;
 import org.keelfs.model.SessionId;
 import org.keelfs.model.SessionPrivileges;
 import org.keelfs.namespace.Suspensions;
@@ -51,10 +52,12 @@ import org.keelfs.wire.proto.MetadataProto.OpenSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.RecallRequest;
 import org.keelfs.wire.proto.MetadataProto.RenewReply;
 import org.keelfs.wire.proto.MetadataProto.RenewRequest;
+import org.keelfs.wire.proto.MetadataProto.Replica;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseReply;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseRequest;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeasesReply;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeasesRequest;
+import org.keelfs.wire.proto.NodeProto.SignedCapability;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -491,10 +494,25 @@ public final class SessionService {
                         .setServerTimeMs(serverTimeMs())
                         .setDiskFull(disk.isFull())
                         .addAllRevokedNodes(nodes.revocations())
+                        .addAllUnreachableNodes(addressesOf(request.getReport()))
                         .setServerIncarnation(incarnationOf(session.id()))
                         .setSuspended(!leases.table().isActive(session.id()))
                         .build();
         CallReplies.send(rpc, recorded.thenApply(_ -> reply));
+    }
+
+    /**
+     * Returns the current addresses of the live nodes that a mount cannot reach. The mount may have
+     * an outdated address, or none because the node's certificate was revoked.
+     */
+    private List<Replica> addressesOf(MountReport report) {
+        long nowNs = clock.nanoTime();
+        return report.getUnreachableNodesList().stream()
+                .filter(number -> number > 0)
+                .map(NodeId::new)
+                .filter(node -> nodes.isAlive(node, nowNs))
+                .map(node -> nodes.describe(node, SignedCapability.getDefaultInstance(), nowNs))
+                .toList();
     }
 
     private boolean hasQuotas(Session session) {
