@@ -126,7 +126,7 @@ public final class LeaderFinder implements RpcClient {
         this.stored = new StoredMembers(MemberList.fileBeside(certificate), blocking);
         this.configured = new ServerAddress(transport, loop, host, port, incoming);
         this.used = configured;
-        this.members = stored.members();
+        this.members = stored.newestOnHost();
         addresses.put(configured.toString(), configured);
         addAddresses(members);
         transport.closeAtEnd(this);

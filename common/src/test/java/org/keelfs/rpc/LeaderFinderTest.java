@@ -11,6 +11,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -272,6 +273,18 @@ class LeaderFinderTest {
         members = List.of(a.member, c.member);
         a.incarnation = 1;
         assertEquals("a", answerOf(call(finder(a))));
+        await(() -> stored().equals(members));
+    }
+
+    @Test
+    void aClientFindsNewServersInTheListOfAnotherProcessOnItsHost() throws Exception {
+        MemberList.write(MemberList.fileBeside(certificate), List.of(a.member));
+        Files.setLastModifiedTime(MemberList.fileBeside(certificate), FileTime.fromMillis(1_000));
+        MemberList.write(certificate.resolveSibling("metadata2.members"), members);
+        a.transport.close();
+        b.incarnation = 1;
+
+        assertEquals("b", answerOf(call(finder(a))));
         await(() -> stored().equals(members));
     }
 

@@ -297,9 +297,7 @@ final class ClusterJoin implements Callable<Integer> {
         if (newClient) {
             keepClient(files, admitted, invitation, clientKey);
         }
-        if (newServer != null) {
-            newServer.addToClient(reply);
-        }
+
         printJoined(authority, reply, newClient);
     }
 

@@ -28,12 +28,10 @@ import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.session.AdminConfig;
 import org.keelfs.cli.session.AdminConnection;
 import org.keelfs.cli.session.ClientSettings;
-import org.keelfs.config.ConfigException;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.config.TlsFiles;
 import org.keelfs.crypto.OneTimeSecret;
 import org.keelfs.join.JoinToken;
-import org.keelfs.rpc.MemberList;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcTransport;
@@ -190,31 +188,6 @@ final class NewServer {
                 config,
                 name,
                 Map.of("name", name, "authority", ConfigFiles.quoted(files.paths().pki())));
-    }
-
-    /**
-     * Adds the new server to the member list of this host's client, if there is one, because the
-     * first host may be lost before the client connects. A failure is only a warning, because the
-     * token has been used up by now.
-     */
-    void addToClient(JoinReply reply) {
-        Path config = files.paths().config(CONFIG);
-        var members = new ArrayList<>(reply.getGroup().getMembersList());
-        members.add(
-                MetadataMember.newBuilder()
-                        .setName(ConfigFiles.setting(config, "name"))
-                        .setHost(ConfigFiles.setting(config, "host"))
-                        .setPort(port)
-                        .build());
-        try {
-            String certificate = ConfigFiles.setting(files.paths().client(), "cert");
-            if (!certificate.isEmpty()) {
-                MemberList.write(MemberList.fileBeside(Path.of(certificate)), members);
-            }
-        } catch (IOException | ConfigException e) {
-            System.err.println(
-                    "the client's list of metadata servers is not updated: " + e.getMessage());
-        }
     }
 
     private static String alerts(ServerSecrets secrets) {

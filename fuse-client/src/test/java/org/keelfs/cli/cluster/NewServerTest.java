@@ -1,39 +1,17 @@
 package org.keelfs.cli.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
 
-import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.ValueSource;
-import org.keelfs.cli.host.ConfigFiles;
-import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
-import org.keelfs.wire.proto.MetadataProto.JoinReply;
 
 /** Failures of {@code cluster join --metadata}. {@code SetUpAgainTest} has the real revocation. */
 final class NewServerTest {
-    @ParameterizedTest
-    @ValueSource(strings = {"volume: main", "cert: /dev/null/client.crt", "cert: ["})
-    void aBadClientConfigurationDoesNotEndTheJoin(String text, @TempDir Path directory)
-            throws IOException {
-        var files = new ConfigFiles(InstallPaths.of(directory));
-        Files.createDirectories(files.paths().client().getParent());
-        Files.writeString(files.paths().client(), text);
-
-        new NewServer(files, null, ConfigFiles.METADATA_PORT, true)
-                .addToClient(JoinReply.getDefaultInstance());
-
-        assertFalse(Files.deleteIfExists(Path.of(".members")), "a list in the working directory");
-    }
-
     @ParameterizedTest
     @CsvSource({
         "REFUSED, the peer refuses: its certificate is revoked, 5, true",

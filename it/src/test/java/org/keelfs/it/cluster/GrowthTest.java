@@ -15,7 +15,6 @@ import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.InstallPaths;
-import org.keelfs.rpc.MemberList;
 
 /** "To begin with one host and one disk" of docs/operations/create-cluster.md. */
 @Timeout(value = 400, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
@@ -76,7 +75,11 @@ final class GrowthTest {
 
         // The remedy of lost-host.md for a client that knows only lost servers.
         InstallPaths third = InstallPaths.of(hosts.home(3));
-        Files.delete(MemberList.fileBeside(Path.of(ConfigFiles.setting(third.client(), "cert"))));
+        try (var lists = Files.newDirectoryStream(third.pki(), "*.members")) {
+            for (Path list : lists) {
+                Files.delete(list);
+            }
+        }
         String living = "metadata-host: " + ConfigFiles.setting(third.config("metadata1"), "host");
         Files.writeString(
                 third.client(),
