@@ -9,11 +9,21 @@ import org.jspecify.annotations.Nullable;
  */
 public interface MonitorTables {
     /**
-     * An alert that was sent for a problem that is not resolved yet.
+     * A message to the administrators about a problem.
      *
+     * @param key identifies the problem
      * @param sinceMs when the problem began, in milliseconds since 1970
+     * @param over whether the message says that the problem is resolved
      */
-    record SentAlert(String key, String text, long sinceMs) {}
+    record Alert(String key, String text, long sinceMs, boolean over) {}
+
+    /**
+     * The alerts that the next leader has to know about.
+     *
+     * @param open those whose problems are not resolved yet
+     * @param undelivered those that may not have reached the webhook or the mail system yet
+     */
+    record SentAlerts(List<Alert> open, List<Alert> undelivered) {}
 
     /**
      * The space of all storage nodes at one time.
@@ -29,10 +39,10 @@ public interface MonitorTables {
     void putMetricsKey(String key);
 
     /** All sent alerts. */
-    List<SentAlert> sentAlerts();
+    SentAlerts sentAlerts();
 
     /** Replaces all sent alerts. */
-    void putSentAlerts(List<SentAlert> alerts);
+    void putSentAlerts(SentAlerts alerts);
 
     /** The history of the space, oldest first. */
     List<SpacePoint> spaceHistory();

@@ -11,11 +11,13 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
-import org.keelfs.metadata.monitor.Alerts.Alert;
+import org.keelfs.schema.MonitorTables.Alert;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
@@ -63,27 +65,49 @@ public final class AlertSender implements AutoCloseable {
         this.threads = threads;
     }
 
-    void send(Alert alert) {
+    /**
+     * Begins to deliver an alert.
+     *
+     * @return completes once each target has accepted the alert or has failed all attempts. It
+     *     never completes if this sender is closed first, because another server must then take
+     *     over
+     */
+    CompletableFuture<?> send(Alert alert) {
         LOG.warn("{}: {}", alert.over() ? "Over" : "ALERT", alert.text());
+        var deliveries = new ArrayList<CompletableFuture<?>>();
         if (!targets.webhook.isEmpty()) {
-            threads.execute(() -> repeat(alert, "alert-webhook", this::post));
+            deliveries.add(deliver(alert, "alert-webhook", this::post));
         }
         if (!targets.mail.isEmpty()) {
-            threads.execute(() -> repeat(alert, "alert-mail", this::mail));
+            deliveries.add(deliver(alert, "alert-mail", this::mail));
         }
+        return CompletableFuture.allOf(deliveries.toArray(CompletableFuture<?>[]::new));
+    }
+
+    private CompletableFuture<?> deliver(Alert alert, String to, Way way) {
+        var finished = new CompletableFuture<Boolean>();
+        threads.execute(
+                () -> {
+                    if (repeat(alert, to, way)) {
+                        finished.complete(true);
+                    }
+                });
+        return finished;
     }
 
     /**
+     * Returns false if the sender was closed before the delivery had finished.
+     *
      * @param to name of the setting that holds the address. The address itself is not logged,
      *     because it may contain a secret and logs are shared
      */
-    private void repeat(Alert alert, String to, Way way) {
+    private boolean repeat(Alert alert, String to, Way way) {
         long pauseMs = PAUSE_MS;
         try {
             for (int attempt = 1; ; attempt++) {
                 try {
                     way.send(alert);
-                    return;
+                    return true;
                 } catch (IOException e) {
                     LOG.warn("The alert did not reach {}: {}", to, e.getMessage());
                 }
@@ -92,12 +116,13 @@ public final class AlertSender implements AutoCloseable {
                     // one.
                     LOG.atLevel(LogErrorAlerts.isOfMember(alert.key()) ? Level.WARN : Level.ERROR)
                             .log("Gave up sending an alert to {}: {}", to, alert.text());
-                    return;
+                    return attempt == ATTEMPTS;
                 }
                 pauseMs *= 2;
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
+            return false;
         }
     }
 

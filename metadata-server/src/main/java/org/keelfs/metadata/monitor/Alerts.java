@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.keelfs.report.Concern;
-import org.keelfs.schema.MonitorTables.SentAlert;
+import org.keelfs.schema.MonitorTables.Alert;
 
 /**
  * Decides when to send alerts, so that each problem is reported only twice: once when it has lasted
@@ -25,20 +25,13 @@ final class Alerts {
      */
     private record Known(String text, long sinceMs, long lastMs, boolean told) {}
 
-    /**
-     * An alert to send.
-     *
-     * @param over whether the problem is resolved
-     */
-    record Alert(String key, String text, long sinceMs, boolean over) {}
-
     private final Map<String, Known> known = new TreeMap<>();
 
     /**
      * @param told alerts that were sent before this term began
      * @param nowMs the start of this term, milliseconds since 1970
      */
-    Alerts(List<SentAlert> told, long nowMs) {
+    Alerts(List<Alert> told, long nowMs) {
         // The nodes have not reported yet, so a problem that is absent now may not be resolved.
         told.forEach(
                 was -> known.put(was.key(), new Known(was.text(), was.sinceMs(), nowMs, true)));
@@ -78,15 +71,16 @@ final class Alerts {
     }
 
     /** The unresolved problems whose alerts have been sent. */
-    List<SentAlert> told() {
+    List<Alert> told() {
         return known.entrySet().stream()
                 .filter(each -> each.getValue().told)
                 .map(
                         each ->
-                                new SentAlert(
+                                new Alert(
                                         each.getKey(),
                                         each.getValue().text,
-                                        each.getValue().sinceMs))
+                                        each.getValue().sinceMs,
+                                        false))
                 .toList();
     }
 }

@@ -33,7 +33,9 @@ public final class LeaderWatch {
      * @param nowMs milliseconds since 1970
      */
     public void onView(FindLeaderReply view, long nowMs) {
-        alerts.onConcerns(concerns(view), nowMs).forEach(sender::send);
+        for (var alert : alerts.onConcerns(concerns(view), nowMs)) {
+            var _ = sender.send(alert);
+        }
     }
 
     private List<Concern> concerns(FindLeaderReply view) {

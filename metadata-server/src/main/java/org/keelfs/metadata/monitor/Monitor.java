@@ -2,12 +2,13 @@ package org.keelfs.metadata.monitor;
 
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.metadata.monitor.Alerts.Alert;
 import org.keelfs.metadata.monitor.ClusterEvents.Event;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.ClusterReport;
@@ -18,6 +19,8 @@ import org.keelfs.report.SessionReport;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.Rpcs;
+import org.keelfs.schema.MonitorTables.Alert;
+import org.keelfs.schema.MonitorTables.SentAlerts;
 import org.keelfs.schema.MonitorTables.SpacePoint;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 import org.keelfs.wire.proto.MetadataProto.StatusRequest;
@@ -61,6 +64,11 @@ public final class Monitor implements Runnable, AutoCloseable {
     private final MonitorRows rows;
     private final ClusterEvents events = new ClusterEvents();
     private final Alerts alerts;
+
+    /** Alerts that are recorded as undelivered, but that this monitor has not begun to send. */
+    private final List<Alert> unsent;
+
+    private final Map<Alert, CompletableFuture<?>> deliveries = new LinkedHashMap<>();
     private final SpaceHistory space;
     private final ArrayDeque<Sample> samples = new ArrayDeque<>();
     private StatusReply status = StatusReply.getDefaultInstance();
@@ -77,7 +85,9 @@ public final class Monitor implements Runnable, AutoCloseable {
         this.sender = sender;
         this.rows = rows;
         this.space = new SpaceHistory(rows);
-        this.alerts = new Alerts(rows.sentAlerts(), System.currentTimeMillis());
+        SentAlerts earlier = rows.sentAlerts();
+        this.alerts = new Alerts(earlier.open(), System.currentTimeMillis());
+        this.unsent = new ArrayList<>(earlier.undelivered());
     }
 
     /** Polls the cluster until the monitor is closed. */
@@ -116,14 +126,8 @@ public final class Monitor implements Runnable, AutoCloseable {
         concerns.addAll(QuotaReport.alerts(now));
         concerns.addAll(SessionReport.alerts(now));
         concerns.addAll(LogErrorAlerts.of(now, nowMs));
-        List<Alert> due = alerts.onConcerns(concerns, nowMs);
-        if (!due.isEmpty()) {
-            saveAlerts();
-        }
-        for (Alert alert : due) {
-            events.add((alert.over() ? "over: " : "alert: ") + alert.text());
-            sender.send(alert);
-        }
+        unsent.addAll(alerts.onConcerns(concerns, nowMs));
+        sendAlerts();
         var cluster = ClusterReport.of(now);
         long total = cluster.space().totalBytes();
         var point = new SpacePoint(nowMs / 1_000, cluster.space().usedBytes(), total);
@@ -145,12 +149,29 @@ public final class Monitor implements Runnable, AutoCloseable {
     }
 
     /**
-     * Records the alerts before they are sent, so that an alert may be lost with the leader but is
-     * not sent twice. A server whose term has ended leaves the alerts to the next leader.
+     * Sends the pending alerts. Each one is recorded as undelivered until its delivery has
+     * finished, so that a failover can repeat an alert but cannot lose one.
      */
+    private void sendAlerts() {
+        if (!unsent.isEmpty()) {
+            saveAlerts();
+        }
+        for (Alert alert : unsent) {
+            events.add((alert.over() ? "over: " : "alert: ") + alert.text());
+            deliveries.put(alert, sender.send(alert));
+        }
+        unsent.clear();
+        if (deliveries.values().removeIf(CompletableFuture::isDone)) {
+            saveAlerts();
+        }
+    }
+
+    /** Throws if the term has ended, which leaves the alerts to the next leader. */
     private void saveAlerts() {
+        var undelivered = new ArrayList<>(deliveries.keySet());
+        undelivered.addAll(unsent);
         try {
-            rows.putSentAlerts(alerts.told());
+            rows.putSentAlerts(new SentAlerts(alerts.told(), undelivered));
         } catch (CompletionException e) {
             if (isEndOfTerm(e)) {
                 throw e;

@@ -8,7 +8,7 @@ import org.keelfs.audit.AuditChains;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.Transaction;
 import org.keelfs.report.Concern;
-import org.keelfs.schema.MonitorTables.SentAlert;
+import org.keelfs.schema.MonitorTables.SentAlerts;
 import org.keelfs.schema.MonitorTables.SpacePoint;
 import org.keelfs.schema.Tables;
 
@@ -38,7 +38,7 @@ public final class MonitorRows {
         }
     }
 
-    private record PutSentAlerts(List<SentAlert> alerts) implements Transaction<Boolean> {
+    private record PutSentAlerts(SentAlerts alerts) implements Transaction<Boolean> {
         @Override
         public Boolean apply(Tables tables) {
             tables.monitor().putSentAlerts(alerts);
@@ -67,11 +67,11 @@ public final class MonitorRows {
         return key;
     }
 
-    List<SentAlert> sentAlerts() {
+    SentAlerts sentAlerts() {
         return log.read(tables -> tables.monitor().sentAlerts());
     }
 
-    void putSentAlerts(List<SentAlert> alerts) {
+    void putSentAlerts(SentAlerts alerts) {
         commit(new PutSentAlerts(alerts));
     }
 

@@ -24,27 +24,35 @@ record StoredMonitor(KeySpace keys) implements MonitorTables {
     }
 
     @Override
-    public List<SentAlert> sentAlerts() {
+    public SentAlerts sentAlerts() {
         byte[] value = keys.get(Family.CLUSTER, new byte[] {Keys.SENT_ALERTS});
-        if (value == null) {
-            return List.of();
-        }
-        return RowMessages.parse(Rows.SentAlerts.parser(), value).getAlertsList().stream()
-                .map(in -> new SentAlert(in.getKey(), in.getText(), in.getSinceMs()))
+        var row =
+                value == null
+                        ? Rows.SentAlerts.getDefaultInstance()
+                        : RowMessages.parse(Rows.SentAlerts.parser(), value);
+        return new SentAlerts(decode(row.getAlertsList()), decode(row.getUndeliveredList()));
+    }
+
+    private static List<Alert> decode(List<Rows.SentAlerts.Alert> alerts) {
+        return alerts.stream()
+                .map(in -> new Alert(in.getKey(), in.getText(), in.getSinceMs(), in.getOver()))
                 .toList();
     }
 
     @Override
-    public void putSentAlerts(List<SentAlert> alerts) {
-        var out = Rows.SentAlerts.newBuilder();
-        for (SentAlert alert : alerts) {
-            out.addAlerts(
-                    Rows.SentAlerts.Alert.newBuilder()
-                            .setKey(alert.key())
-                            .setText(alert.text())
-                            .setSinceMs(alert.sinceMs()));
-        }
-        keys.put(Family.CLUSTER, new byte[] {Keys.SENT_ALERTS}, out.build().toByteArray());
+    public void putSentAlerts(SentAlerts alerts) {
+        var row = Rows.SentAlerts.newBuilder();
+        alerts.open().forEach(alert -> row.addAlerts(encode(alert)));
+        alerts.undelivered().forEach(alert -> row.addUndelivered(encode(alert)));
+        keys.put(Family.CLUSTER, new byte[] {Keys.SENT_ALERTS}, row.build().toByteArray());
+    }
+
+    private static Rows.SentAlerts.Alert.Builder encode(Alert alert) {
+        return Rows.SentAlerts.Alert.newBuilder()
+                .setKey(alert.key())
+                .setText(alert.text())
+                .setSinceMs(alert.sinceMs())
+                .setOver(alert.over());
     }
 
     @Override

@@ -28,8 +28,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.config.ConfigException;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.metadata.MetadataConfig;
-import org.keelfs.metadata.monitor.Alerts.Alert;
 import org.keelfs.report.Concern;
+import org.keelfs.schema.MonitorTables.Alert;
 
 final class AlertsTest {
     private static final List<Concern> NONE = List.of();
@@ -147,7 +147,7 @@ final class AlertsTest {
                                 "prod",
                                 new AlertSender.Targets(hook, "ops@example.org", sendmail),
                                 threads)) {
-            sender.send(new Alert("disk:3", "node 3 has a \"bad\" disk", 0, false));
+            var _ = sender.send(new Alert("disk:3", "node 3 has a \"bad\" disk", 0, false));
             for (int i = 0; i < 2; i++) {
                 String body = String.valueOf(posted.poll(20, TimeUnit.SECONDS));
                 assertTrue(body.contains("\"text\":\"node 3 has a \\\"bad\\\" disk\""), body);

@@ -12,6 +12,7 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.Concern;
+import org.keelfs.schema.MonitorTables.Alert;
 import org.keelfs.wire.proto.MetadataProto.MemberStatus;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
@@ -41,7 +42,7 @@ final class LogErrorAlertsTest {
     /** For each alert that is due, whether it says "over". */
     private static List<Boolean> look(Alerts alerts, long errorMs, long nowMs) {
         return alerts.onConcerns(LogErrorAlerts.of(status(0, errorMs, 0), nowMs), nowMs).stream()
-                .map(Alerts.Alert::over)
+                .map(Alert::over)
                 .toList();
     }
 
@@ -91,7 +92,7 @@ final class LogErrorAlertsTest {
     }
 
     /** The level of the line with which a sender gives up an alert. */
-    private static Level lastLevel(Alerts.Alert alert) {
+    private static Level lastLevel(Alert alert) {
         var logger = (ch.qos.logback.classic.Logger) LoggerFactory.getLogger(AlertSender.class);
         var lines = new ListAppender<ILoggingEvent>();
         lines.start();
@@ -101,7 +102,7 @@ final class LogErrorAlertsTest {
         var sender = new AlertSender("prod", targets, Runnable::run);
         sender.close(); // A closed sender gives up after its first attempt.
         try {
-            sender.send(alert);
+            var _ = sender.send(alert);
         } finally {
             logger.detachAppender(lines);
         }
@@ -117,11 +118,10 @@ final class LogErrorAlertsTest {
 
     @Test
     void aBrokenWebhookIsAnErrorButDoesNotRenewTheAlertAboutThatError() {
-        assertEquals(Level.ERROR, lastLevel(new Alerts.Alert("disk:3", "a bad disk", AT, false)));
+        assertEquals(Level.ERROR, lastLevel(new Alert("disk:3", "a bad disk", AT, false)));
         Concern error = LogErrorAlerts.of(status(AT, 0, 0), AT).getFirst();
         for (boolean over : new boolean[] {false, true}) {
-            assertEquals(
-                    Level.WARN, lastLevel(new Alerts.Alert(error.key(), error.text(), AT, over)));
+            assertEquals(Level.WARN, lastLevel(new Alert(error.key(), error.text(), AT, over)));
         }
     }
 }

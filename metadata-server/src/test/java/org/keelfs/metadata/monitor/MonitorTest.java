@@ -114,6 +114,25 @@ final class MonitorTest {
     }
 
     @Test
+    void theNextLeaderDeliversAnAlertThatTheLastOneCouldNot() throws IOException {
+        AlertSender working = sender;
+        sender =
+                new AlertSender(
+                        "prod",
+                        new AlertSender.Targets("", "ops@example.org", Path.of("/bin/false")),
+                        Runnable::run);
+        sender.close(); // The server ends before its second attempt.
+        lookOnce(log);
+
+        sender = working;
+        lookOnce(log);
+        assertEquals(1, mails("bad disk"));
+
+        lookOnce(log);
+        assertEquals(1, mails("bad disk"));
+    }
+
+    @Test
     void allLeadersHaveOneKeyForTheMetrics() {
         String key = new MonitorRows(log).metricsKey();
 
