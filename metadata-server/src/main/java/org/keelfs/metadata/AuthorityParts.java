@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.config.SecretFile;
 import org.keelfs.join.CertificateRenewer;
-import org.keelfs.metadata.audit.AuditSink;
+import org.keelfs.metadata.audit.AuditLog;
 import org.keelfs.metadata.join.AuthorityDirectory;
 import org.keelfs.metadata.join.IssuedCertificates;
 import org.keelfs.metadata.join.JoinPort;
@@ -122,7 +122,7 @@ final class AuthorityParts implements AutoCloseable {
      *
      * @param ready whether the database is known not to be an outdated copy
      */
-    AutoCloseable lead(IssuedCertificates issued, BooleanSupplier ready, AuditSink audit) {
+    AutoCloseable lead(IssuedCertificates issued, BooleanSupplier ready, AuditLog audit) {
         var alerts =
                 ServerSecrets.newBuilder()
                         .setAlertWebhook(config.alertWebhook())

@@ -33,6 +33,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.base.Errno;
+import org.keelfs.lock.LockOp;
 import org.keelfs.model.Caller;
 import org.keelfs.model.IdRanges;
 import org.keelfs.model.SessionPrivileges;
@@ -334,5 +335,21 @@ final class ChangedClientTest {
         var _ = attacker.ask(Rpcs.RECLAIM_LEASES, request.build(), ReclaimLeasesReply.parser());
         owner.reconnect();
         assertTrue(owner.reclaim(secret));
+    }
+
+    @Test
+    void itTakesNoLockFromRootAtARestart() throws Exception {
+        long file = make(owner, owner.root, "public", FILE | 0644, 0, 0);
+        server.changed.put("lease-margin", "60s");
+        server.restart();
+        attacker.reconnect();
+        var claim = new LockOp.Reclaim(List.of(attacker.range()), false);
+        assertEquals(LockStatus.LOCK_DONE, attacker.lock(file, claim).getStatus());
+
+        owner.reconnect();
+        var held = new LockOp.Reclaim(List.of(owner.range()), false);
+
+        assertEquals(LockStatus.LOCK_DONE, owner.lock(file, held).getStatus());
+        assertThrows(CompletionException.class, () -> attacker.renew(true));
     }
 }

@@ -1,6 +1,7 @@
 package org.keelfs.it.permissions;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
@@ -49,6 +50,9 @@ import org.keelfs.wire.proto.MetadataProto.OpenSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.Recall;
 import org.keelfs.wire.proto.MetadataProto.RecallReply;
 import org.keelfs.wire.proto.MetadataProto.RecallRequest;
+import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesReply;
+import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesRequest;
+import org.keelfs.wire.proto.MetadataProto.RenewReply;
 import org.keelfs.wire.proto.MetadataProto.RenewRequest;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseRequest;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
@@ -143,6 +147,31 @@ final class RawSession implements AutoCloseable {
 
     OpenSessionReply opened() {
         return opened;
+    }
+
+    /** Claims to have held a READ lease before the server restarted, and ends its reclaims. */
+    void reclaimRead(long inode) {
+        var renew = RenewRequest.newBuilder().setSession(id());
+        long incarnation =
+                Awaitility.await()
+                        .ignoreExceptions()
+                        .until(
+                                () ->
+                                        ask(Rpcs.RENEW, renew.build(), RenewReply.parser())
+                                                .getServerIncarnation(),
+                                known -> known != opened.getServerIncarnation());
+        var claim =
+                ReclaimLeasesRequest.newBuilder()
+                        .setSession(id())
+                        .setServerIncarnation(incarnation);
+        claim.addLeasesBuilder().setInode(inode);
+        var reply = ask(Rpcs.RECLAIM_LEASES, claim.build(), ReclaimLeasesReply.parser());
+        assertNotEquals(0, reply.getGenerations(0), "the false claim is refused");
+        var _ =
+                ask(
+                        Rpcs.RENEW,
+                        renew.setReclaimedIncarnation(incarnation).build(),
+                        RenewReply.parser());
     }
 
     /** The next batch. It acknowledges no answer. */

@@ -20,7 +20,7 @@ import org.keelfs.wire.proto.AuditProto.AuditEvent;
  * Writes the audit events that are not part of a namespace command. Events are queued and written
  * in batches about once a second, without a sync of their own. Thread-safe.
  */
-public final class AuditLog implements AuditSink, AutoCloseable {
+public final class AuditLog implements AutoCloseable {
     /**
      * The holder to which failed logins and similar events are charged. Their names may be forged,
      * so they all share one allowance.
@@ -64,7 +64,11 @@ public final class AuditLog implements AuditSink, AutoCloseable {
         return clock.wallNs() / 1_000_000;
     }
 
-    @Override
+    /**
+     * Records that the server denied a session's call for lack of permission. Never blocks.
+     *
+     * @param action what the session requested, for example "lookup" or "write"
+     */
     public void onRefused(Session session, String action, InodeId inode, Errno errno) {
         RpcPeer peer = session.peer();
         var event =
@@ -75,7 +79,12 @@ public final class AuditLog implements AuditSink, AutoCloseable {
         add(peer == null ? STRANGERS : peer.commonName(), session, event, null);
     }
 
-    @Override
+    /**
+     * Records a login, or another event that is not part of an authenticated call. Never blocks.
+     *
+     * @param who name of the user or host; the caller may have forged it
+     * @param errno the error, or null on success
+     */
     public void onEvent(String who, String action, String detail, @Nullable Errno errno) {
         var event =
                 AuditEvent.newBuilder()

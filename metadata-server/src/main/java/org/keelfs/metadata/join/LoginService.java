@@ -7,7 +7,7 @@ import java.util.function.BooleanSupplier;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.metadata.audit.AuditSink;
+import org.keelfs.metadata.audit.AuditLog;
 import org.keelfs.metadata.users.Accounts;
 import org.keelfs.metadata.users.LoginTransaction;
 import org.keelfs.rpc.RpcException;
@@ -28,7 +28,7 @@ public final class LoginService {
     private final IssuedCertificates issued;
     private final BooleanSupplier ready;
     private final Clock clock;
-    private final AuditSink audit;
+    private final AuditLog audit;
     private final Runnable refuseRevoked;
     private final GuessDelays delays = new GuessDelays();
 
@@ -41,7 +41,7 @@ public final class LoginService {
             IssuedCertificates issued,
             BooleanSupplier ready,
             Clock clock,
-            AuditSink audit,
+            AuditLog audit,
             Runnable refuseRevoked) {
         this.refuseRevoked = refuseRevoked;
         this.issued = issued;

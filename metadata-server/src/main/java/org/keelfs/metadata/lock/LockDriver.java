@@ -1,6 +1,7 @@
 package org.keelfs.metadata.lock;
 
 import java.util.List;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.lease.LeaseMode;
@@ -83,6 +84,20 @@ public final class LockDriver implements LockEffects {
         LockStatus status = request.hasReclaim() ? LockStatus.LOCK_LOST : LockStatus.LOCK_TOO_MANY;
         rpc.reply(
                 LockReply.newBuilder().setStatus(status).setServerIncarnation(incarnation).build());
+    }
+
+    /** See {@link LockTable#releaseFalseClaims}. Returns an empty list for other requests. */
+    public List<SessionId> releaseFalseClaims(
+            SessionId session, LockRequest request, Predicate<SessionId> mayLie) {
+        return request.hasReclaim() && decoded(request) instanceof LockOp.Reclaim reclaim
+                ? table.releaseFalseClaims(
+                        session,
+                        new InodeId(request.getInode()),
+                        reclaim,
+                        mayLie,
+                        clock.nanoTime(),
+                        this)
+                : List.of();
     }
 
     private static LockOp decoded(LockRequest request) {

@@ -132,6 +132,10 @@ public record MountService(
                 takes
                         && session.privileges().isUnprivileged()
                         && gate.refusalOrEarly(session, inode, Use.READ) != null;
+        if (!session.privileges().isUnprivileged()) {
+            locks.releaseFalseClaims(session.id(), request, gate::isUnprivileged)
+                    .forEach(gate::evictForFalseLock);
+        }
         long incarnation = sessions.incarnationOf(session.id());
         if (forbidden || resumes.hasLostLocks(session, inode, request.getOnlyShared())) {
             locks.refuse(rpc, request, incarnation);

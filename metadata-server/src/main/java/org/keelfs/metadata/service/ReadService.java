@@ -27,10 +27,12 @@ import org.keelfs.model.Attributes;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.model.SessionId;
 import org.keelfs.namespace.EntryName;
 import org.keelfs.namespace.InodeEdit;
 import org.keelfs.namespace.Modes;
 import org.keelfs.namespace.NamespaceReads;
+import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.schema.EntryRow;
@@ -603,12 +605,27 @@ public final class ReadService {
     /**
      * Reclaims one lease. Two honest sessions never reclaim conflicting leases, so in a conflict
      * the server trusts the session with the role root and evicts the unprivileged one.
+     *
+     * <p>Between two unprivileged sessions it cannot tell which one lies. Refusing WRITE to the
+     * later one would discard its dirty data, so that one gets BUSY, and is suspended when its time
+     * for reclaims is up. It then resumes, which recalls the lease from the other session.
      */
     private @Nullable LeaseState reclaim(Session session, InodeId id, LeaseMode mode) {
         if (!session.privileges().isUnprivileged()) {
             leases.evictAgainst(session.id(), id, mode, gate::isUnprivileged);
+        } else if (mode == LeaseMode.WRITE && isDisputed(session.id(), id)) {
+            throw new RpcException(RpcStatus.BUSY, "another session has reclaimed " + id);
         }
         return leases.reclaim(session.id(), id, mode);
+    }
+
+    private boolean isDisputed(SessionId session, InodeId id) {
+        var table = leases.table();
+        List<SessionId> others = table.against(session, id, LeaseMode.WRITE);
+        return !others.isEmpty()
+                && table.isReclaiming(session)
+                && table.isResumable(session)
+                && others.stream().allMatch(gate::isUnprivileged);
     }
 
     // ---- READ_DIRECTORY ----

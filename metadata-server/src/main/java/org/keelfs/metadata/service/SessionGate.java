@@ -15,7 +15,7 @@ import org.keelfs.metadata.access.QuotaBound;
 import org.keelfs.metadata.access.Reachability;
 import org.keelfs.metadata.access.SessionPermissions;
 import org.keelfs.metadata.access.SessionPermissions.Use;
-import org.keelfs.metadata.audit.AuditSink;
+import org.keelfs.metadata.audit.AuditLog;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.session.CallBudgets;
@@ -43,11 +43,11 @@ import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 public final class SessionGate {
     private final MetadataLog log;
     private final LeaseDriver leases;
-    private final AuditSink audit;
+    private final AuditLog audit;
     private final CallBudgets budgets;
     private final SessionRowLimits rows;
 
-    public SessionGate(MetadataLog log, LeaseDriver leases, AuditSink audit, Sessions sessions) {
+    public SessionGate(MetadataLog log, LeaseDriver leases, AuditLog audit, Sessions sessions) {
         this.budgets = sessions.budgets();
         this.rows = new SessionRowLimits(sessions);
         this.log = log;
@@ -190,6 +190,11 @@ public final class SessionGate {
         return session.privileges().isUnprivileged()
                 ? allowedLeases(session, request)
                 : ownInodes(session);
+    }
+
+    /** Evicts a session that has reclaimed a lock which another session held. */
+    void evictForFalseLock(SessionId session) {
+        leases.evictNow(session, "it has reclaimed the lock of another session");
     }
 
     /** Whether the session is unprivileged, so that the server checks its permissions. */

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
-import org.keelfs.metadata.audit.AuditSink;
+import org.keelfs.metadata.audit.AuditLog;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.log.Transaction;
@@ -58,7 +58,7 @@ public final class SnapshotScheduler {
     private final MetadataLog log;
     private final SnapshotMaker maker;
     private final SnapshotDeletions deletions;
-    private final AuditSink audit;
+    private final AuditLog audit;
     private final BooleanSupplier mayBegin;
     private final Map<Integer, ScheduledVolume> volumes = new HashMap<>();
     private final Set<Integer> running = new HashSet<>();
@@ -118,7 +118,7 @@ public final class SnapshotScheduler {
             ServiceContext context,
             SnapshotMaker maker,
             SnapshotDeletions deletions,
-            AuditSink audit,
+            AuditLog audit,
             BooleanSupplier mayBegin) {
         this.context = context;
         this.log = context.log();

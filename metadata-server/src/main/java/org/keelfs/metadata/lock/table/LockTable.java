@@ -370,6 +370,38 @@ public final class LockTable {
         return LockResult.of(Status.DONE);
     }
 
+    /**
+     * Prepares the reclaim of a trusted session. Two honest sessions never reclaim conflicting
+     * locks, so this releases the locks of the untrusted sessions that contradict it.
+     *
+     * @return these sessions, which the caller must evict
+     */
+    public List<SessionId> releaseFalseClaims(
+            SessionId session,
+            InodeId id,
+            LockOp.Reclaim reclaim,
+            Predicate<SessionId> mayLie,
+            long nowNs,
+            LockEffects out) {
+        if (!leases.isReclaiming(session) || !(inodes.get(id) instanceof Inode inode)) {
+            return List.of();
+        }
+        Set<SessionId> others = new LinkedHashSet<>();
+        waits.steps.beginInput();
+        if (reclaim.delegated() || delegatedTo(id) != null) {
+            others.addAll(holders(id));
+        } else {
+            for (RangeLock lock : reclaim.locks()) {
+                if (waits.steps.areLeft()) {
+                    waits.locks(id).forEachBlocker(lock, owner -> others.add(owner.session()));
+                }
+            }
+        }
+        List<SessionId> liars = others.stream().filter(mayLie).toList();
+        liars.forEach(liar -> release(liar, id, inode, nowNs, out));
+        return liars;
+    }
+
     // ---- suspension ----
 
     /** Revokes the delegation or the locks of suspended sessions that block a request. */
