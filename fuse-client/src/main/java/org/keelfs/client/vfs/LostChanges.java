@@ -21,11 +21,15 @@ import org.keelfs.client.lock.LockedInodes;
 import org.keelfs.client.namespace.QueuedCommand;
 import org.keelfs.client.namespace.ReplayTarget;
 import org.keelfs.model.InodeId;
+import org.keelfs.namespace.Acl;
 import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.LinkCommand;
 import org.keelfs.namespace.NamespaceCommand;
+import org.keelfs.namespace.RemoveXattrCommand;
 import org.keelfs.namespace.RenameCommand;
 import org.keelfs.namespace.Replay;
+import org.keelfs.namespace.SetAttributesCommand;
+import org.keelfs.namespace.SetXattrCommand;
 import org.keelfs.namespace.UnlinkCommand;
 import org.keelfs.namespace.WriteBackCommand;
 import org.slf4j.Logger;
@@ -99,6 +103,46 @@ final class LostChanges implements ReplayTarget {
         } else if (!Replay.setsOnlyTimes(dropped.command()) && cut.add(dropped.job())) {
             jobs.onCommandLost(dropped.job());
             discard(dropped.job(), dropped.sinceNs());
+        }
+        if (changesPermissions(dropped.command())) {
+            dropped.subjects().forEach(inode -> discardWrites(inode, dropped.sinceNs()));
+        }
+    }
+
+    private static boolean changesPermissions(NamespaceCommand<?> command) {
+        return switch (command) {
+            case SetAttributesCommand set ->
+                    set.mode() != null || set.uid() != null || set.gid() != null;
+            case SetXattrCommand set -> set.name().equals(Acl.ACCESS);
+            case RemoveXattrCommand remove -> remove.name().equals(Acl.ACCESS);
+            default -> false;
+        };
+    }
+
+    /**
+     * Drops the unsaved data of a file if any job has written it since this {@link
+     * System#nanoTime}. Such a job has relied on permissions that are now lost, and its data must
+     * not become readable under the old ones.
+     */
+    private void discardWrites(InodeId inode, long sinceNs) {
+        List<FileWriters.Writes> writes = parts.writers().of(inode);
+        boolean isMapped =
+                parts.states().ifPresent(inode) instanceof FileState state
+                        && state.mayHaveDirtyPages();
+        // The writes of callers without a process ID are not recorded.
+        boolean isWritten =
+                writes.isEmpty()
+                        ? parts.writers().hasDirtyData(inode)
+                        : writes.stream().anyMatch(each -> each.lastNs() - sinceNs >= 0);
+        if (isOwnedFile(inode) && (isWritten || isMapped)) {
+            parts.writer()
+                    .replay(
+                            queued ->
+                                    queued.sinceNs() - sinceNs >= 0
+                                            && queued.command() instanceof WriteBackCommand size
+                                            && size.inode().equals(inode),
+                            this);
+            loseLease(inode, false);
         }
     }
 

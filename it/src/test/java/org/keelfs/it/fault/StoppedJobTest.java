@@ -97,6 +97,21 @@ gets_eio third 'mkdir $A/d/third'; quit third; await 'is_not_listed third'
 
     @Test
     @Tag(Tags.FAULTS)
+    void dataThatAnyJobWroteAfterALostChmodIsNotStoredUnderTheOldMode() {
+        hosts.runWithJobs(
+"""
+job one two; mkdir $A/d; for f in own other acl earlier; do echo old >$A/$f; sync $A/$f; done
+as two 'echo public >>$A/earlier'; block_queue $A/d
+as one 'mkdir $A/d/x; chmod 600 $A/{own,other,earlier}; setfacl -m o::- $A/acl; echo secret >>$A/own'
+as two 'echo secret >>$A/other; echo secret >>$A/acl'
+leave; mkdir $B/d/y; come_back; forget_losses
+is "$(stat -c %a $C/{own,other,acl,earlier} | xargs)" '644 644 644 644'
+is "$(cat $C/{own,other,acl,earlier} | tr '\\0' 0 | xargs)" 'old old old old public'
+""");
+    }
+
+    @Test
+    @Tag(Tags.FAULTS)
     void theLossOfAJobThatHasExitedIsReported() {
         hosts.runWithJobs(
 """
