@@ -25,6 +25,14 @@ public record QuotaAccount(int volume, Kind kind, long id) {
         GROUP
     }
 
+    /**
+     * Returns the pseudo-account whose exhausted quota applies to everything that lies too deep for
+     * the server to find its real quotas.
+     */
+    public static QuotaAccount tooDeep(int volume) {
+        return new QuotaAccount(volume, Kind.DIRECTORY, 0);
+    }
+
     public static QuotaAccount ofVolume(int volume) {
         return new QuotaAccount(volume, Kind.VOLUME, 0);
     }

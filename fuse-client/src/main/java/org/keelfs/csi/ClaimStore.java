@@ -206,6 +206,14 @@ public final class ClaimStore {
         throw failure(Status.NOT_FOUND, claim + " does not exist in the Keelfs volume");
     }
 
+    /** Throws NOT_FOUND unless this path from the root of the Keelfs volume is a directory. */
+    void requireDirectory(String path) {
+        if (!(volume.find(EntryPath.parse("." + path)) instanceof Attributes found
+                && found.isDirectory())) {
+            throw failure(Status.NOT_FOUND, "the Keelfs volume has no directory " + path);
+        }
+    }
+
     private Description describe(Claim claim, InodeId directory) {
         byte[] encoded = volume.xattrs(directory).get(DESCRIPTION);
         if (encoded == null) {

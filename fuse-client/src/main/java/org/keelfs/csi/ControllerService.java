@@ -234,7 +234,9 @@ public final class ControllerService extends ControllerGrpc.ControllerImplBase {
     private ValidateVolumeCapabilitiesResponse validate(ValidateVolumeCapabilitiesRequest request) {
         Claim claim = required(Kind.VOLUME, request.getVolumeId());
         Capabilities.requireComplete(request.getVolumeCapabilitiesList());
-        if (!request.containsVolumeContext(CsiNodeService.PATH)) {
+        if (request.getVolumeContextMap().get(CsiNodeService.PATH) instanceof String path) {
+            store.requireDirectory(CsiNodeService.checkedPath(path));
+        } else {
             var _ = store.get(claim);
         }
         var response = ValidateVolumeCapabilitiesResponse.newBuilder();

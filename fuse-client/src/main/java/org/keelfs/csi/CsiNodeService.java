@@ -116,17 +116,22 @@ public final class CsiNodeService extends NodeGrpc.NodeImplBase {
     private static String pathOf(NodePublishVolumeRequest request) {
         var claim = new Claim(Kind.VOLUME, request.getVolumeId());
         if (request.getVolumeContextMap().get(PATH) instanceof String path) {
-            requireArgument(
-                    path.startsWith("/")
-                            && path.indexOf(0) < 0
-                            && !List.of(path.split("/")).contains(".."),
-                    "the attribute 'path' must begin with / and must not contain ..");
-            return path;
+            return checkedPath(path);
         }
         if (!claim.isValid()) {
             throw failure(Status.NOT_FOUND, claim + " has no attribute 'path'");
         }
         return "/" + claim.path().child(ClaimStore.DATA);
+    }
+
+    /** Returns the attribute 'path' of a static volume, or throws INVALID_ARGUMENT. */
+    static String checkedPath(String path) {
+        requireArgument(
+                path.startsWith("/")
+                        && path.indexOf(0) < 0
+                        && !List.of(path.split("/")).contains(".."),
+                "the attribute 'path' must begin with / and must not contain ..");
+        return path;
     }
 
     private BindSource open(String path) {

@@ -31,6 +31,7 @@ import org.keelfs.csi.IdentityService;
 import org.keelfs.csi.RegistrationService;
 import org.keelfs.process.DaemonProcess;
 import org.keelfs.rpc.Rpcs;
+import org.keelfs.schema.Usage;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.proto.QuotaProto.SetQuotaRequest;
@@ -221,13 +222,16 @@ final class CsiServe implements Callable<Integer> {
         return store;
     }
 
+    /**
+     * Limits a claim to its size, and to one file for each 4 KiB of it, so that empty files and
+     * extended attributes cannot take unlimited space either.
+     */
     private static void setQuota(
             AdminConnection server, String volume, String directory, long bytes) {
         var request = SetQuotaRequest.newBuilder().setVolume(volume).setDirectory(directory);
         try {
-            var _ =
-                    server.callOrThrow(
-                            Rpcs.SET_QUOTA, request.setSize(bytes).setKeepsFiles(true).build());
+            request.setSize(bytes).setFiles(Usage.blocksOf(bytes));
+            var _ = server.callOrThrow(Rpcs.SET_QUOTA, request.build());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new FsException(Errno.EINTR, "interrupted", e);

@@ -126,12 +126,16 @@ final class QuotaReservations {
         return session.call(Rpcs.ROOM, id -> request.setSession(id).build());
     }
 
-    private String describe(QuotaAccount account) {
+    private String whyRefused(QuotaAccount account) {
+        if (account.equals(QuotaAccount.tooDeep(account.volume()))) {
+            return "a volume with directory quotas allows only 1,024 levels of directories";
+        }
         String path =
                 account.kind() == QuotaAccount.Kind.DIRECTORY
                         ? paths.apply(new InodeId(account.id()))
                         : "";
-        return path.startsWith("/") ? path : account.describe();
+        return "the quota of %s is exceeded"
+                .formatted(path.startsWith("/") ? path : account.describe());
     }
 
     /** Reserves the amount for a call that may wait for other mounts, or throws EDQUOT. */
@@ -173,8 +177,7 @@ final class QuotaReservations {
             if (lacking != null
                     && hasFreed
                     && (round >= ROUNDS_MAX || (lacks && unfinished.isEmpty()))) {
-                throw new FsException(
-                        Errno.EDQUOT, "the quota of " + describe(lacking.account) + " is exceeded");
+                throw new FsException(Errno.EDQUOT, whyRefused(lacking.account));
             }
             unfinished.forEach(this::await);
             hasFreed = lacking != null;

@@ -35,6 +35,8 @@ import org.keelfs.csi.proto.CsiProto.NodeGetVolumeStatsRequest;
 import org.keelfs.csi.proto.CsiProto.NodeGetVolumeStatsResponse;
 import org.keelfs.csi.proto.CsiProto.NodePublishVolumeRequest;
 import org.keelfs.csi.proto.CsiProto.NodeUnpublishVolumeRequest;
+import org.keelfs.csi.proto.CsiProto.ValidateVolumeCapabilitiesRequest;
+import org.keelfs.csi.proto.CsiProto.ValidateVolumeCapabilitiesResponse;
 import org.keelfs.csi.proto.CsiProto.VolumeSnapshot;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
@@ -171,6 +173,7 @@ final class CsiDriverTest {
         assertEquals("1", sh("grep -c /pod-a /proc/mounts"));
         assertTrue(sh("! head -c 6M /dev/zero 2>&1 >pod-a/f").contains("quota"));
         assertTrue(sh("! touch pod-ro/g 2>&1").contains("Read-only"));
+        assertTrue(sh("! touch pod-a/empty{1..1024} 2>&1; rm pod-a/empty*").contains("quota"));
         client.expand(id, 16 * MIB);
         sh(
                 "head -c 6M /dev/zero >pod-a/f; sync pod-a/f; mkdir pod-a/d; touch pod-a/d/i; chattr +i pod-a/d/i");
@@ -222,6 +225,17 @@ final class CsiDriverTest {
                 snapshot, client.controller().listSnapshots(listing).getEntries(0).getSnapshot());
     }
 
+    private ValidateVolumeCapabilitiesResponse validate(String path) {
+        return client.controller()
+                .validateVolumeCapabilities(
+                        ValidateVolumeCapabilitiesRequest.newBuilder()
+                                .setVolumeId("any")
+                                .addVolumeCapabilities(
+                                        publication("any", "any").getVolumeCapability())
+                                .putVolumeContext("path", path)
+                                .build());
+    }
+
     @Test
     @Tag(Tags.EXTENDED)
     void aPodNeverGetsALocalDirectory() {
@@ -229,6 +243,8 @@ final class CsiDriverTest {
                 "mkdir -p $B/static/in; echo here >$B/static/in/f; ln -s /etc $B/static/link; ln -s in $B/static/near");
         publish(publication("any", "static").putVolumeContext("path", "/static/in"));
         assertEquals("here", sh("cat pod-static/f"));
+        assertTrue(validate("/static/in").hasConfirmed());
+        assertFails(Status.NOT_FOUND, "/static/absent", () -> validate("/static/absent"));
         unpublish("static");
 
         for (String path :

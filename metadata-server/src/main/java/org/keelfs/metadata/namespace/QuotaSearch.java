@@ -102,9 +102,7 @@ public final class QuotaSearch {
      * cannot be evaded.
      */
     private List<QuotaUse> tooDeep() {
-        var none =
-                new QuotaRow(
-                        QuotaAccount.ofDirectory(volume, new InodeId(0)), Usage.ZERO, Usage.ZERO);
+        var none = new QuotaRow(QuotaAccount.tooDeep(volume), Usage.ZERO, Usage.ZERO);
         return List.of(new QuotaUse(none, Usage.UNLIMITED.capped()));
     }
 }
