@@ -22,10 +22,18 @@ public record UpgradeReport(String kind, List<String> names, List<String> waitin
 
     // The features of this release that need upgraded processes. A list may be empty.
     private static final List<String> WAITING_FOR_SERVERS =
-            List.of("separate conflict detection for file contents and attributes");
+            List.of(
+                    "separate conflict detection for file contents and attributes",
+                    "shared lease modes",
+                    "locks that survive the crash of a mount",
+                    "the CSI driver");
     private static final List<String> WAITING_FOR_NODES = List.of();
     private static final List<String> WAITING_FOR_MOUNTS =
-            List.of("protection of other hosts' work after a suspension");
+            List.of("shared lease modes", "restarts without an unmount");
+
+    private static final String OLD_MOUNTS_WARNING =
+            " Warning: after its host was unreachable, a mount of release 0.2.0 can overwrite data"
+                    + " that other hosts have synced. Upgrade its host, unmount, and mount again.";
 
     /** One report for each kind with old processes. Empty when the upgrade is finished. */
     public static List<UpgradeReport> of(StatusReply status) {
@@ -58,15 +66,15 @@ public record UpgradeReport(String kind, List<String> names, List<String> waitin
                                 .map(ClusterReport::location)
                                 .sorted()
                                 .toList(),
-                        " (mount again after the upgrade of the host)",
+                        OLD_MOUNTS_WARNING,
                         WAITING_FOR_MOUNTS));
         return all.stream().filter(each -> !each.names.isEmpty()).toList();
     }
 
     private static UpgradeReport of(
-            String kind, List<String> names, String remark, List<String> waiting) {
+            String kind, List<String> names, String warning, List<String> waiting) {
         String summary =
-                "not upgraded yet: %s%s %s%s%s.%s"
+                "not upgraded yet: %s%s %s%s.%s%s"
                         .formatted(
                                 kind.replace('-', ' '),
                                 names.size() == 1 ? "" : "s",
@@ -75,7 +83,7 @@ public record UpgradeReport(String kind, List<String> names, List<String> waitin
                                 names.size() > NAMES_MAX
                                         ? " and %d more".formatted(names.size() - NAMES_MAX)
                                         : "",
-                                remark,
+                                warning,
                                 waiting.isEmpty()
                                         ? ""
                                         : " Features that wait: " + String.join(", ", waiting));

@@ -49,10 +49,12 @@ class UpgradeReportTest {
     void featuresAreNamedOnlyWhereSomeWait() {
         addMember("m1", "0.2.0");
         status.addNodesBuilder().setName("n1").setRelease("0.2.0");
+        status.addMountsBuilder().setHost("h1").setDirectory("/mnt").setVersion("0.2.0");
         assertEquals(
                 List.of(
-                        "not upgraded yet: metadata server m1. Features that wait: separate conflict detection for file contents and attributes",
-                        "not upgraded yet: storage node n1."),
+                        "not upgraded yet: metadata server m1. Features that wait: separate conflict detection for file contents and attributes, shared lease modes, locks that survive the crash of a mount, the CSI driver",
+                        "not upgraded yet: storage node n1.",
+                        "not upgraded yet: mount h1:/mnt. Warning: after its host was unreachable, a mount of release 0.2.0 can overwrite data that other hosts have synced. Upgrade its host, unmount, and mount again. Features that wait: shared lease modes, restarts without an unmount"),
                 UpgradeReport.of(status.build()).stream().map(UpgradeReport::summary).toList());
     }
 }
