@@ -3,6 +3,7 @@ package org.keelfs.cli.mount;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.math.BigDecimal;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -117,6 +118,12 @@ public final class TraceCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         Path mountPoint = MountTable.mountOf(directory);
+        // The lookup has a timeout, because a mount that hangs is worth tracing.
+        if (CompletableFuture.supplyAsync(() -> Files.notExists(directory))
+                .completeOnTimeout(false, 1, TimeUnit.SECONDS)
+                .join()) {
+            throw new CliException(ExitCode.NOT_FOUND, directory + " does not exist");
+        }
         var mapper = new ObjectMapper();
         long cursor = begin(mountPoint, mapper);
         var endUs =

@@ -193,6 +193,9 @@ public final class VolumeCommand {
                 .noneMatch(volume -> volume.getName().equals(ClientSettings.MAIN_VOLUME))) {
             var volume =
                     volume(ClientSettings.MAIN_VOLUME, replicas, CHUNK_MIB, Owner.ofThisProcess());
+            if (all.getVolumesCount() > 0) {
+                System.err.println("the volume main does not exist; creating a new, empty one");
+            }
             PasswordFile.generateIfMissing(password);
             make(server, volume, PasswordFile.read(password));
         }
