@@ -32,7 +32,12 @@ final class MountTakeoverTest {
                 ${wrapper:-} $KEELFS mount "$@" $PWD/m >log 2>&1 & mounter=$!
                 await "! kill -0 $mounter || grep -q 'is mounted at' log"; kill -0 $mounter || cat log
             }
-            children() { xargs </proc/$mounter/task/$mounter/children; }
+            # Leaves out the short-lived subshells of the supervisor.
+            children() {
+                local child; for child in $(</proc/$mounter/task/$mounter/children); do
+                    [ /proc/$child/exe -ef /proc/$mounter/exe ] || [ ! -e /proc/$child/exe ] || echo $child
+                done | xargs
+            }
             """;
 
     @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)

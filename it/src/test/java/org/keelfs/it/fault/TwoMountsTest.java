@@ -184,6 +184,40 @@ final class TwoMountsTest {
                 shell("HOW=" + truncation + "\n" + script).orThrow());
     }
 
+    /** The readers' requests for attributes race with the one that lseek(2) makes. */
+    @Test
+    void hostsThatAppendWithLseekUnderASeparateLockFileLoseNoRecord() {
+        String script =
+                """
+                : >$A/records; : >$A/records.lock
+                python3 - $A/records $B/records <<'END'
+                import fcntl, os, sys, time
+                end = time.monotonic() + 4
+                for path in sys.argv[1:] * 2:
+                    if os.fork() == 0:
+                        reader = os.open(path, os.O_RDONLY)
+                        while time.monotonic() < end:
+                            os.pread(reader, 8, 0)
+                        os._exit(0)
+                counts, out = os.pipe()
+                for path in sys.argv[1:]:
+                    if os.fork() == 0:
+                        file, lock, count = os.open(path, os.O_WRONLY), open(path + ".lock"), 0
+                        while time.monotonic() < end:
+                            fcntl.flock(lock, fcntl.LOCK_EX)
+                            os.lseek(file, 0, os.SEEK_END)
+                            count += os.write(file, b"record\\n")
+                            fcntl.flock(lock, fcntl.LOCK_UN)
+                        os.write(out, b"%d " % count)
+                        os._exit(0)
+                if any(os.wait()[1] for _ in range(6)):
+                    sys.exit("a child has failed")
+                print(sum(map(int, os.read(counts, 99).split())) - os.stat(path).st_size, "bytes lost")
+                END
+                """;
+        assertEquals("0 bytes lost\n", shell(script).orThrow());
+    }
+
     /**
      * Readers could get zeros if the kernel dropped the pages of a growing file, as it does when it
      * accepts a new modification time. That race is too rare for a test, so this one looks at the
