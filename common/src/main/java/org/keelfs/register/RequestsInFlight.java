@@ -52,18 +52,15 @@ public final class RequestsInFlight {
     /**
      * Records a reply. A STAGED resets the round's clock to the time of the first STAGED, so that
      * only time without progress is charged against the deadline.
-     *
-     * @return whether the reply is such progress
      */
-    public boolean onReply(RegisterReply reply, long nowNs) {
+    public void onReply(RegisterReply reply, long nowNs) {
         if (!(reply instanceof RegisterReply.Staged) || stagedSteps == STAGED_STEPS_MAX) {
-            return false;
+            return;
         }
         if (stagedSteps++ == 0) {
             stagedAtNs = roundTimeNs(nowNs);
         }
         pausedNs = nowNs - stagedAtNs;
-        return true;
     }
 
     /** The time to give to the round. */

@@ -55,15 +55,14 @@ public final class ReplicaClient implements AutoCloseable {
     private static final long LATE_NS = 50_000_000;
 
     private final Function<Replica, RpcClient> connect;
-    private final SealPermits sealPermits;
+
     private final Map<String, PeerFrames> peers = new ConcurrentHashMap<>();
 
     /**
      * @param connect makes a client for the node of a replica
      */
-    public ReplicaClient(Function<Replica, RpcClient> connect, SealPermits sealPermits) {
+    public ReplicaClient(Function<Replica, RpcClient> connect) {
         this.connect = connect;
-        this.sealPermits = sealPermits;
     }
 
     /** The calls to these replicas, with their capabilities. */
@@ -81,11 +80,11 @@ public final class ReplicaClient implements AutoCloseable {
      * Seals a chunk in a fresh epoch: on a majority of the new set, and on all nodes that join or
      * have to be healed. Blocks.
      *
-     * @param onProgress runs periodically while data is being transferred
+     * @param permits limits how many seals transfer data at once
      * @return the digest of the sealed replicas
      * @throws FsException EAGAIN if the chunk is not sealed
      */
-    public Digest seal(MoveChunkRequest order, Runnable onProgress) throws InterruptedException {
+    public Digest seal(MoveChunkRequest order, SealPermits permits) throws InterruptedException {
         var chunk = new ChunkId(order.getChunk());
         ReplicaCalls calls = calls(order.getReplicasList());
         if (order.getHolesCount() > 0) {
@@ -113,7 +112,7 @@ public final class ReplicaClient implements AutoCloseable {
         } else {
             round = order.getRescue() ? new RescueSeal(plan) : new SealRound(plan);
         }
-        var caller = new RoundCaller<SealOutcome>(calls, onProgress, sealPermits, order.getSmall());
+        var caller = new RoundCaller<SealOutcome>(calls, permits, order.getSmall());
         SealOutcome outcome = caller.run(round, order.getAwaitsLate() ? LATE_NS : 0);
         if (!(outcome instanceof SealOutcome.Sealed opened)) {
             String why =

@@ -41,7 +41,7 @@ final class RoundCaller<O> implements RoundEffects<O> {
     private static final int SMALL_RUNS_MAX = 512;
 
     private final ReplicaCalls calls;
-    private final Runnable onProgress;
+
     private final SealPermits permits;
     private final boolean isSmall;
     private final RequestsInFlight inFlight = new RequestsInFlight();
@@ -61,14 +61,13 @@ final class RoundCaller<O> implements RoundEffects<O> {
     private record Arrived(NodeId from, RegisterRequest request, @Nullable PeerAnswer reply) {}
 
     /**
-     * @param onProgress runs periodically while the round waits for a slow link, or transfers data
      * @param isSmall whether a node has reported the chunk as small. Such a chunk needs a permit
      *     only to transfer data
      */
-    RoundCaller(ReplicaCalls calls, Runnable onProgress, SealPermits permits, boolean isSmall) {
+    RoundCaller(ReplicaCalls calls, SealPermits permits, boolean isSmall) {
         this.isSmall = isSmall;
         this.permits = permits;
-        this.onProgress = onProgress;
+
         this.calls = calls;
     }
 
@@ -94,9 +93,7 @@ final class RoundCaller<O> implements RoundEffects<O> {
                         next == null
                                 && !inFlight.tick(
                                         round, System.nanoTime(), calls::isTransferring, this);
-                if (paused) {
-                    onProgress.run();
-                } else if (next != null) {
+                if (next != null) {
                     take(round, next);
                 }
                 result = outcome;
@@ -137,8 +134,8 @@ final class RoundCaller<O> implements RoundEffects<O> {
         } else {
             free(next.reply);
         }
-        if (reply != null && inFlight.onReply(reply, System.nanoTime())) {
-            onProgress.run();
+        if (reply != null) {
+            inFlight.onReply(reply, System.nanoTime());
         }
         long nowNs = inFlight.roundTimeNs(System.nanoTime());
         if (reply == null) {

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param <S> identifies a server
  */
-public final class LeaderChoice<S> {
+final class LeaderChoice<S> {
     /** The highest incarnation that was chosen in each group. Only a restore adds a group. */
     private final Map<String, Long> highest = new LinkedHashMap<>();
 

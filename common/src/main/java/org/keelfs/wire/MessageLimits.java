@@ -150,9 +150,6 @@ public final class MessageLimits {
     /** Bytes of a certificate or of a request for one. Ours have 600. */
     public static final int CERTIFICATE_BYTES_MAX = 2_048;
 
-    /** Bytes of a volume's password, encrypted for a host that joins. */
-    public static final int INVITED_PASSWORD_BYTES_MAX = 4_096;
-
     /** Revoked names; up to 80 bytes each. */
     public static final int REVOCATIONS_MAX = 10_000;
 
@@ -164,9 +161,6 @@ public final class MessageLimits {
 
     /** Characters of the name in a certificate. */
     public static final int CERTIFICATE_NAME_MAX = 64;
-
-    /** Volumes that one certificate of a client names. */
-    public static final int CLIENT_VOLUMES_MAX = 16;
 
     /** Missed writes that a mount reports with each renewal; 16 bytes each. */
     public static final int REPORTED_MISSES_MAX = 1_024;

@@ -205,8 +205,11 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
                         new ReplicaClient(
                                 node ->
                                         transport.connectToNode(
-                                                node.getName(), node.getHost(), node.getPort(), 1),
-                                new SealPermits(SEALS_WITH_BYTES_MAX)));
+                                                node.getName(),
+                                                node.getHost(),
+                                                node.getPort(),
+                                                1)));
+        var permits = new SealPermits(SEALS_WITH_BYTES_MAX);
         ExecutorService threads =
                 Executors.newThreadPerTaskExecutor(
                         Thread.ofVirtual().name("chunk-sealer").factory());
@@ -217,7 +220,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
                     threads.submit(
                             () -> {
                                 try {
-                                    digest.complete(replicas.seal(plan, () -> {}));
+                                    digest.complete(replicas.seal(plan, permits));
                                 } catch (InterruptedException | RuntimeException | Error e) {
                                     digest.completeExceptionally(e);
                                 }

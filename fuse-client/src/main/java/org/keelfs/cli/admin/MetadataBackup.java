@@ -242,7 +242,7 @@ final class MetadataBackup implements Callable<Integer> {
             BackupFile.verify(unfinished);
             Files.move(unfinished, file);
             FileTrees.sync(directory);
-            if (nightly && last.hasHold()) {
+            if (nightly) {
                 System.err.println(
                         "the backup has the state of "
                                 + Instant.ofEpochMilli(last.getHold().getCreatedMs()));

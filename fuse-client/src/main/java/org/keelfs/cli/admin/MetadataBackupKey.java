@@ -54,9 +54,7 @@ public final class MetadataBackupKey implements Callable<Integer> {
      */
     public static void setIfNew(InstallPaths paths, StatusReply status)
             throws IOException, InterruptedException {
-        if (status.getBackupKeyId().isEmpty()
-                && status.getInodes() == 0
-                && status.getFormat() != 0) {
+        if (status.getBackupKeyId().isEmpty() && status.getInodes() == 0) {
             replace(paths);
         }
     }

@@ -139,7 +139,7 @@ public final class StatusCommand implements Callable<Integer> {
         SessionReport.lines(status).forEach(System.out::println);
         ReplicationReport.lines(status).forEach(System.out::println);
         System.out.println(BackupReport.of(status).summary());
-        if (status.getBackupKeyId().isEmpty() && status.getFormat() != 0) {
+        if (status.getBackupKeyId().isEmpty()) {
             System.out.println(
                     "backups are not encrypted: run keelfs metadata backup-key on the host of a metadata server");
         }

@@ -7,7 +7,7 @@ import org.keelfs.base.Clock;
  * Tracks how long a mount may still use its leases. Each session renewal extends the term, which is
  * measured with a clock that keeps running while the host sleeps. Thread-safe.
  */
-public final class LeaseTerm {
+final class LeaseTerm {
     /** Shortest host sleep that is reported. The lease margin covers shorter ones. */
     private static final long SLEEP_MIN_NS = 1_000_000_000L;
 

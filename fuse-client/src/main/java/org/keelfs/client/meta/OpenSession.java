@@ -17,7 +17,7 @@ import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
  * it opened the session, the numbering of its commands, and the progress of recovery after a server
  * restart or a suspension. An incarnation is one start of a single server, or one term of a leader.
  */
-public final class OpenSession {
+final class OpenSession {
     final long id;
     final VolumeInfo volume;
     final SessionPrivileges privileges;

@@ -157,7 +157,7 @@ final class RoundDriver<O> implements ReplySink {
                                 if (reply instanceof RegisterReply.Values && !finished) {
                                     held.add(new HeldFrame(request, frame.retain()));
                                 }
-                                var _ = inFlight.onReply(reply, System.nanoTime());
+                                inFlight.onReply(reply, System.nanoTime());
                                 inFlight.remove(from, request);
                                 r.onReply(from, request, reply, roundTimeNs(), out);
                             });

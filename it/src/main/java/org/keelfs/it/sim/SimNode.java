@@ -245,7 +245,7 @@ final class SimNode {
     }
 
     private void onSync(long upTo) {
-        if (!cluster.healed() && cluster.scheduler.perMille(cluster.options.failedSyncPercent)) {
+        if (!cluster.healed() && cluster.scheduler.perMille(cluster.options.failedSyncPerMille)) {
             cluster.trace("%s sync fails", id);
             crash();
             cluster.restartLater(this);

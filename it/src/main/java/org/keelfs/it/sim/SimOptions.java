@@ -103,7 +103,7 @@ public final class SimOptions {
     /** Chance that a client gives up a request whose round has ended. */
     public int shedPercent;
 
-    public int failedSyncPercent;
+    public int failedSyncPerMille;
     public int damagePercent;
     public int hints = 80;
     public int resumePercent = 50;
@@ -170,7 +170,7 @@ public final class SimOptions {
         o.clientCrashPercent = sometimes(random, 20);
         o.setChangePercent = sometimes(random, 30);
         o.metadataRestartPercent = sometimes(random, 20);
-        o.failedSyncPercent = sometimes(random, 10);
+        o.failedSyncPerMille = sometimes(random, 10);
         o.damagePercent = sometimes(random, 30);
         o.hints = random.nextInt(101);
         o.resumePercent = random.nextInt(101);

@@ -484,7 +484,7 @@ final class MoveDriver {
         }
 
         private boolean mayStayOpen() {
-            if (!lagging.onlyMissedWrites() || results.contains(CatchUpResult.NOT_TRIED)) {
+            if (!lagging.onlyMissedWrites()) {
                 return false;
             }
             if (results.contains(CatchUpResult.NEEDS_SEAL)) {

@@ -172,7 +172,7 @@ public final class RaftLink implements RaftServerRpc {
         sentIndex.accumulateAndGet(last, Math::max);
         long sentNs = System.nanoTime();
         RaftReply answer = call(RaftRequest.Kind.APPEND_ENTRIES, header, request, CALL_MS);
-        if (answer.hasHeldMs() && request.getSerializedSize() <= SHORT_BYTES_MAX) {
+        if (request.getSerializedSize() <= SHORT_BYTES_MAX) {
             long nowNs = System.nanoTime();
             roundTrips(RaftPeerId.valueOf(header.getReplyId()))
                     .add(nowNs - sentNs - answer.getHeldMs() * 1_000_000L, nowNs);

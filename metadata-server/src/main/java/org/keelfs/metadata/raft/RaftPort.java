@@ -74,7 +74,7 @@ final class RaftPort implements RpcHandler, AutoCloseable {
         if (ordered) {
             leaderHeardNs = arrivedNs;
         }
-        if (request.getTakesDiskHangs() && syncMs.getAsInt() >= StallWatch.STALL_MS) {
+        if (syncMs.getAsInt() >= StallWatch.STALL_MS) {
             rpc.reply(state().setDiskHangs(true).build());
             return;
         }

@@ -153,11 +153,7 @@ public final class BackupService implements AutoCloseable {
             try {
                 directory = Files.createTempDirectory(Files.createDirectories(checkpoints), "");
                 Path store = directory.resolve(BackupFile.STORE);
-                if (request.getHolds()) {
-                    reply.setHold(held.make(store, request.getNightly() ? checkpoints : null));
-                } else {
-                    log.checkpoint(store);
-                }
+                reply.setHold(held.make(store, request.getNightly() ? checkpoints : null));
                 otherFiles.writeTo(directory);
                 for (Path file : FileTrees.list(directory)) {
                     long bytes = Files.isDirectory(file) ? 0 : Files.size(file);

@@ -16,7 +16,7 @@ import org.keelfs.wire.proto.BackupProto.BackupHold;
  * @param id higher than that of every earlier hold
  * @param yielded the volumes whose writers have all yielded
  */
-public record CreateHoldTransaction(long id, Set<Integer> yielded, long nowMs)
+record CreateHoldTransaction(long id, Set<Integer> yielded, long nowMs)
         implements Transaction<BackupHold> {
     /** Maximum number of volumes named in a message. */
     private static final int NAMED_MAX = 3;

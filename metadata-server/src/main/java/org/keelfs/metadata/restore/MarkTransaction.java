@@ -12,8 +12,7 @@ import org.keelfs.wire.proto.MetadataProto.LogMark;
  * @param start random id of this start of the server
  * @param nodes number of nodes that are not removed
  */
-public record MarkTransaction(long start, long position, int nodes)
-        implements Transaction<LogMark> {
+record MarkTransaction(long start, long position, int nodes) implements Transaction<LogMark> {
     @Override
     public LogMark apply(Tables tables) {
         tables.putMarkedPosition(start, position);

@@ -6,7 +6,6 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import org.keelfs.base.FsException;
 import org.keelfs.base.InvariantViolation;
-import org.keelfs.base.SealPermits;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.buffer.BudgetExceededException;
 import org.keelfs.buffer.BufferPool;
@@ -75,8 +74,7 @@ public final class ReplicaPuller implements AutoCloseable {
         this.scrubber = scrubber;
         this.executor = executor;
         this.small = small;
-
-        this.peers = new ReplicaClient(connect, new SealPermits());
+        this.peers = new ReplicaClient(connect);
         this.onFatal = onFatal;
     }
 

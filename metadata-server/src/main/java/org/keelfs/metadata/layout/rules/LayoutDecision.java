@@ -9,8 +9,8 @@ public enum LayoutDecision {
     /** Copy the frozen chunk. The session seals the copy in a new epoch. */
     COPY,
     /**
-     * A snapshot shares the chunk, and its last writer has not handed it over. A node seals it for
-     * readers first.
+     * A snapshot shares the chunk, and its last writer has not handed it over. The server seals it
+     * for readers first.
      */
     SETTLE,
     /** The chunk is erasure-coded and has no replicas, so the session reads its pack. */

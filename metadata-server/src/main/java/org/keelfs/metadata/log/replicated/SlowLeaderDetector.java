@@ -6,7 +6,7 @@ package org.keelfs.metadata.log.replicated;
  * leader. A regular leadership transfer would need the disk, whereas Raft tolerates lost messages.
  * A leader stays if its followers are slow too. Confined to its driver's lock.
  */
-public class SlowLeaderDetector {
+public final class SlowLeaderDetector {
     /** A commit is slow if it waits this long for the leader alone. */
     public static final long SLOW_NS = 500_000_000L;
 
@@ -129,7 +129,7 @@ public class SlowLeaderDetector {
     }
 
     /** Whether a server that stepped down takes part again. */
-    protected boolean endsSilence(long nowNs) {
+    private boolean endsSilence(long nowNs) {
         return leaderlessNs >= (succeeded ? LEADERLESS_AGAIN_NS : LEADERLESS_NS)
                 || nowNs - untilNs >= 0;
     }
