@@ -28,7 +28,8 @@ import org.keelfs.it.system.weave.WeavingException;
  * pooled buffers. One thread calls {@link #run}; any thread may close it.
  */
 public final class WorkerJvm implements AutoCloseable {
-    private static final int RUNS_PER_JVM = 150;
+    /** A run leaves about 13 MiB behind, so the heap of 2 GiB is full after about 150 runs. */
+    private static final int RUNS_PER_JVM = 60;
 
     /** A run needs about 100 MiB, and containers often have only 64 MiB of shared memory. */
     private static final long SCRATCH_BYTES_MIN = 1L << 30;
