@@ -87,6 +87,8 @@ final class AllFeatures implements AutoCloseable {
         ChaosVolume main = ChaosVolume.main(cluster);
         return List.of(
                 new ChaosJob(new QuotaWorkload(), main),
+                new ChaosJob(new DirectWorkload(), main),
+                new ChaosJob(new MaildirWorkload(), main),
                 new ChaosJob(new BlockWorkload(serveDevice(local)), main),
                 new ChaosJob(new FilesWorkload(local.resolve(PRIVATE)), diary),
                 new ChaosJob(new LogWorkload(), diary),
@@ -169,8 +171,17 @@ final class AllFeatures implements AutoCloseable {
                             part ->
                                     growth.measure(
                                             part, cluster.pid(steps.running(part)).orElseThrow()));
-            processes.keySet().forEach(name -> growth.measure(name, running(name).pid()));
+            processes.keySet().forEach(name -> growth.measure(name, jvmOf(running(name))));
         }
+    }
+
+    /** Returns the process ID of a command's JVM, which for a mount is the supervisor's child. */
+    private static long jvmOf(Process command) {
+        return Stream.concat(Stream.of(command.toHandle()), command.children())
+                .filter(process -> process.info().command().orElse("").endsWith("/java"))
+                .findFirst()
+                .orElseThrow()
+                .pid();
     }
 
     /** Starts the mount for the last check of the private volume. */

@@ -63,7 +63,7 @@ public final class Chaos implements Callable<Integer> {
     @Option(
             names = "--all",
             description =
-                    "all features together: 3 metadata servers, two people in a private volume, quotas, snapshot schedules, a shared block device, relayed writes and QUIC. Also checks the growth of processes, the audit log, and that all space comes back. Needs root and 8 GiB of memory")
+                    "all features together: 3 metadata servers, two users in a private volume, quotas, snapshot schedules, a shared block device, both shared lease modes, relayed writes and QUIC. Also checks the growth of processes, the audit log, and that all space comes back. Needs root and 8 GiB of memory")
     boolean all;
 
     @Option(
