@@ -70,6 +70,9 @@ public final class LeaderFinder implements RpcClient {
     /** A call waits this long for a majority. A server that restarts is often back by then. */
     private static final long MAJORITY_NS = 3_000_000_000L;
 
+    /** The {@link #hearsay} is used if no other server has responded within this time. */
+    private static final long HEARSAY_AFTER_NS = 1_000_000_000;
+
     /**
      * Limit on the known addresses. Servers with outdated member lists may name different members.
      */
@@ -83,6 +86,12 @@ public final class LeaderFinder implements RpcClient {
     private final Map<String, ServerAddress> addresses = new LinkedHashMap<>();
     private final LeaderChoice<ServerAddress> choice = new LeaderChoice<>();
     private final ArrayDeque<LeaderCall> waiting = new ArrayDeque<>();
+
+    /**
+     * The servers that only other processes on this host know. They are a last resort until the
+     * first reply, because they may be outdated or belong to another cluster.
+     */
+    private final List<MetadataMember> hearsay;
 
     /**
      * Randomized per process, so that the processes do not all connect to the followers at once.
@@ -126,9 +135,11 @@ public final class LeaderFinder implements RpcClient {
         this.stored = new StoredMembers(MemberList.fileBeside(certificate), blocking);
         this.configured = new ServerAddress(transport, loop, host, port, incoming);
         this.used = configured;
-        this.members = stored.newestOnHost();
+        this.members = stored.members();
         addresses.put(configured.toString(), configured);
         addAddresses(members);
+        this.hearsay = new ArrayList<>(stored.allOnHost());
+        hearsay.removeIf(each -> addresses.containsKey(addressOf(each)));
         transport.closeAtEnd(this);
         loop.execute(this::start);
     }
@@ -248,7 +259,7 @@ public final class LeaderFinder implements RpcClient {
 
     /** Whether the configured address is the only one. No call can then reach a wrong server. */
     private boolean isAlone() {
-        return addresses.size() == 1;
+        return addresses.size() == 1 && hearsay.isEmpty();
     }
 
     private void sendOrWait(LeaderCall call) {
@@ -306,12 +317,21 @@ public final class LeaderFinder implements RpcClient {
         } else if (leader == null || leader.isUnresponsiveFor(livenessTimeoutNs)) {
             long pauseNs = searchPauseNs(leader);
             scheduleTick(pauseNs);
+            maybeUseHearsay();
             List.copyOf(addresses.values()).forEach(each -> each.ask(pauseNs / 2, this::onAnswer));
             endHopelessCalls();
         } else {
             foundNs = System.nanoTime();
             scheduleTick(WATCH_NS);
             watch(leader);
+        }
+    }
+
+    private void maybeUseHearsay() {
+        if (!hearsay.isEmpty() && System.nanoTime() - foundNs > HEARSAY_AFTER_NS) {
+            members = members.isEmpty() ? StoredMembers.addresses(hearsay) : members;
+            addAddresses(hearsay);
+            hearsay.clear();
         }
     }
 
@@ -349,6 +369,9 @@ public final class LeaderFinder implements RpcClient {
     private void onAnswer(ServerAddress from, @Nullable FindLeaderReply answer) {
         if (closed || !from.equals(addresses.get(from.toString()))) {
             return;
+        }
+        if (answer != null) {
+            hearsay.clear();
         }
         ServerAddress before = choice.leader();
         long last = choice.incarnation();
@@ -464,14 +487,14 @@ public final class LeaderFinder implements RpcClient {
     }
 
     /**
-     * Returns whether the configured address is still untried and is not in the member list. The
-     * stored list may be stale, so that address is always tried before a majority is declared
-     * missing.
+     * Returns whether an address that is not in the member list is still untried. The stored list
+     * may be stale, so all other addresses are tried before a majority is declared missing.
      */
     private boolean mayStillAnswer() {
-        return configured.isUntried()
-                && members.stream()
-                        .noneMatch(each -> addressOf(each).equals(configured.toString()));
+        List<String> named = members.stream().map(LeaderFinder::addressOf).toList();
+        return !hearsay.isEmpty()
+                || addresses.values().stream()
+                        .anyMatch(each -> each.isUntried() && !named.contains(each.toString()));
     }
 
     private void closeOnLoop() {

@@ -1,10 +1,11 @@
 package org.keelfs.rpc;
 
 import java.io.IOException;
+import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.FileTime;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -56,27 +57,34 @@ final class StoredMembers {
                 .toList();
     }
 
+    List<MetadataMember> members() {
+        return members;
+    }
+
     /**
-     * Returns the most recent list in the directory of this process's list. A client that is seldom
-     * used can thus find the servers that were added since it last connected, if another process on
-     * its host has learned of them.
+     * Returns the servers in all lists in the directory of this process's list. A client that is
+     * seldom used can thus find the servers that were added since it last connected, if another
+     * process on its host has learned of them.
      */
-    List<MetadataMember> newestOnHost() {
-        Path newest = file;
+    List<MetadataMember> allOnHost() {
+        var all = new LinkedHashSet<MetadataMember>();
         Path directory = file.toAbsolutePath().getParent();
         try (DirectoryStream<Path> lists = Files.newDirectoryStream(directory, "*.members")) {
-            FileTime newestTime = Files.exists(file) ? Files.getLastModifiedTime(file) : null;
             for (Path list : lists) {
-                FileTime time = Files.getLastModifiedTime(list);
-                if (newestTime == null || time.compareTo(newestTime) > 0) {
-                    newest = list;
-                    newestTime = time;
-                }
+                all.addAll(readOrEmpty(list));
             }
-            return addresses(MemberList.read(newest));
+        } catch (IOException | DirectoryIteratorException e) {
+            LOG.debug("The other lists of metadata servers cannot be found: {}", e.toString());
+        }
+        return List.copyOf(all);
+    }
+
+    private static List<MetadataMember> readOrEmpty(Path list) {
+        try {
+            return addresses(MemberList.read(list));
         } catch (IOException e) {
-            LOG.debug("The other lists of metadata servers cannot be read: {}", e.toString());
-            return members;
+            LOG.debug("{} cannot be read: {}", list, e.toString());
+            return List.of();
         }
     }
 

@@ -279,13 +279,23 @@ class LeaderFinderTest {
     @Test
     void aClientFindsNewServersInTheListOfAnotherProcessOnItsHost() throws Exception {
         MemberList.write(MemberList.fileBeside(certificate), List.of(a.member));
-        Files.setLastModifiedTime(MemberList.fileBeside(certificate), FileTime.fromMillis(1_000));
         MemberList.write(certificate.resolveSibling("metadata2.members"), members);
         a.transport.close();
         b.incarnation = 1;
 
         assertEquals("b", answerOf(call(finder(a))));
         await(() -> stored().equals(members));
+    }
+
+    @Test
+    void aNewerListOfAnotherProcessDoesNotHideTheOwnList() throws Exception {
+        MemberList.write(MemberList.fileBeside(certificate), members);
+        Files.setLastModifiedTime(MemberList.fileBeside(certificate), FileTime.fromMillis(1_000));
+        MemberList.write(certificate.resolveSibling("other.members"), List.of(a.member));
+        a.transport.close();
+        b.incarnation = 1;
+
+        assertEquals("b", answerOf(call(finder(a))));
     }
 
     @Test
