@@ -97,6 +97,12 @@ final class MountRestart {
         return MountTable.isKeelfs(MountTable.typeAt(mountPoint).orElse(""));
     }
 
+    private static String whyNoAnswer(Path mountPoint) throws IOException {
+        return MountTable.isBoundSubdirectory(mountPoint)
+                ? "it is a bind mount of a subdirectory; name the original mount point instead"
+                : "it runs release 0.2.0, and keeps the bugs of that release until you unmount it and mount it again";
+    }
+
     private static RestartState ask(Path mountPoint, String question) throws IOException {
         try {
             return RestartState.parse(MountQuestions.ask(mountPoint, question));
@@ -108,8 +114,7 @@ final class MountRestart {
                 case ENODATA, EOPNOTSUPP ->
                         new CliException(
                                 ExitCode.FAILURE,
-                                mountPoint
-                                        + " was not restarted: it is a bind mount of a subdirectory, or was mounted by release 0.2.0, which needs one last unmount");
+                                mountPoint + " was not restarted: " + whyNoAnswer(mountPoint));
                 case EACCES, EPERM ->
                         new CliException(
                                 ExitCode.REFUSED,

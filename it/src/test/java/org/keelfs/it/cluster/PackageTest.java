@@ -285,12 +285,13 @@ final class PackageTest {
             ) &
             programs=$!
             await test -s /log
-            dpkg -i /keelfs.deb
+            dpkg -i /keelfs.deb 2>&1 | tee /installed
             lines=$(wc -l </log)
             await sh -c 'keelfs status >/said'
             if [ "$older" != "$(keelfs --version)" ]; then
                 test "$(grep -c 'not upgraded yet' /said)" = 1
-                grep 'not upgraded yet: mounts .*/data.*/srv.*block device disk' /said
+                grep 'not upgraded yet: mounts .*/data.*/srv.*block device disk.*can overwrite data' /said
+                for point in /data /srv; do grep "$point was not restarted: it runs release 0.2.0.*unmount it" /installed; done
             fi
             # The older mounts first need the code for packs and snapshots when their jars are gone.
             compare() { for file in $1/{,.snapshots/before/}{plain,packed}; do cmp /model $file; done; }

@@ -88,6 +88,30 @@ final class MountTakeoverTest {
     }
 
     @Test
+    void aWorkingDirectoryThatIsRemovedAfterARestartGivesEnoent() {
+        run(
+                """
+                mkdir $A/cwd; exec 7<$A/cwd; restart
+                python3 - $B/cwd <<'END'
+                import os, sys
+                os.fchdir(7); os.stat("."); os.rmdir(sys.argv[1])
+                for call in os.stat, os.listdir:
+                    try: call(".")
+                    except FileNotFoundError: pass
+                END
+                """);
+    }
+
+    @Test
+    void aBindMountOfASubdirectoryNamesTheRemedy() {
+        run(
+                """
+                mkdir $A/part; mount --bind $A/part m
+                exits 1 $KEELFS mount --restart m; says 'name the original mount point'; umount m
+                """);
+    }
+
+    @Test
     void anIdleHostPausesBriefly() {
         run(
                 """
