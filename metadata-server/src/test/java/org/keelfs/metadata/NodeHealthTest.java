@@ -177,6 +177,19 @@ final class NodeHealthTest {
     }
 
     @Test
+    void dfCountsASharedFileSystemOnce() throws IOException {
+        add(9, 9, 9);
+        for (int node = 1; node <= 3; node++) {
+            report(node, disk(9 * GIB, 6 * GIB).setFileSystemId(7));
+        }
+
+        var request = StatfsRequest.newBuilder().setSession(mount.session).build();
+        StatfsReply space = mount.ask(Rpcs.STATFS, request, StatfsReply.parser());
+        assertEquals(2 * GIB, space.getFreeBytes());
+        assertEquals(3 * GIB, space.getTotalBytes());
+    }
+
+    @Test
     void aNodeIsNotUpOnceItsConnectionIsClosed() throws IOException {
         add(8, 8, 8);
         await(5, status -> new ClusterHealth(status).isHealthy());

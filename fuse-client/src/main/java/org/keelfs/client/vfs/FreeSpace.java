@@ -2,15 +2,16 @@ package org.keelfs.client.vfs;
 
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.WaitRank;
 import org.keelfs.client.api.Call;
-import org.keelfs.client.data.FileData;
 import org.keelfs.wire.proto.MetadataProto.StatfsReply;
 
 /**
@@ -38,33 +39,36 @@ final class FreeSpace {
 
     private record Question(long waitsUntilNs, long askedNs, CompletableFuture<?> answered) {}
 
-    private final FileData data;
+    private final BooleanSupplier isWaitingForSpace;
     private final Supplier<CompletableFuture<StatfsReply>> statfs;
     private volatile @Nullable Question last;
     private volatile long freeBytes = Long.MAX_VALUE;
 
     /**
+     * @param isWaitingForSpace whether the storage nodes have refused data for lack of space
      * @param statfs queries the metadata server without blocking
      */
-    FreeSpace(FileData data, Supplier<CompletableFuture<StatfsReply>> statfs) {
-        this.data = data;
+    FreeSpace(BooleanSupplier isWaitingForSpace, Supplier<CompletableFuture<StatfsReply>> statfs) {
+        this.isWaitingForSpace = isWaitingForSpace;
         this.statfs = statfs;
     }
 
     /** Returns whether space is short. Throws EINTR if the application is killed while waiting. */
     boolean isShort(Call call) {
-        return data.isWaitingForSpace() || bytes(call, recent(VALID_NS)) < SHORT_BYTES;
+        return isWaitingForSpace.getAsBoolean() || bytes(call, recent(VALID_NS)) < SHORT_BYTES;
     }
 
     /**
-     * Returns whether df(1) shows no free space. Queries the server again before it returns true.
+     * Returns whether df(1) shows no free space. Returns true only if the server confirms it,
+     * because space may have been freed while the server was restarting.
      */
     boolean isGone(Call call) {
         if (bytes(call, recent(VALID_NS)) > 0) {
             return false;
         }
         call.beforeWait(WaitRank.SERVER);
-        return bytes(call, recent(0)) == 0;
+        Question fresh = recent(0);
+        return bytes(call, fresh) == 0 && fresh.answered.state() == Future.State.SUCCESS;
     }
 
     private long bytes(Call call, Question question) {

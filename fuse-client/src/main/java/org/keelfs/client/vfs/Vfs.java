@@ -158,7 +158,7 @@ public final class Vfs implements FileSystem {
         this.accessTimes =
                 new AccessTimes(access, clock, options.atimePolicy(), handles, reader, writeBacks);
         this.locks = new LockOperations(fileLocks, writer);
-        var freeSpace = new FreeSpace(data, meta::statfsAsync);
+        var freeSpace = new FreeSpace(data::isWaitingForSpace, meta::statfsAsync);
         this.attributes =
                 new AttributeOperations(
                         parts, clock, writeBacks, locks, freeSpace, kernel, chunkBytes);

@@ -14,6 +14,7 @@ import org.keelfs.metadata.log.MetadataGroup;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.namespace.VolumeRemovals;
+import org.keelfs.metadata.nodes.NodeReport;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.service.Wire;
 import org.keelfs.metadata.session.Sessions;
@@ -292,11 +293,19 @@ public final class ClusterService {
         }
         VolumeRow row = log.read(tables -> tables.volume(volume));
         int replicas = row == null ? 1 : row.replicas();
-        long free = nodes.placement().placeableBytes(replicas, clock.nanoTime());
+        long used = 0;
+        long unused = 0;
+        for (NodeReport disk : nodes.reportsByFileSystem()) {
+            used += Math.max(0, disk.totalBytes() - disk.freeBytes());
+            unused += disk.freeBytes();
+        }
+        // Placement assumes that each node has a disk of its own.
+        long placeable = nodes.placement().placeableBytes(replicas, clock.nanoTime());
+        long free = Math.min(placeable, unused / replicas);
         long inodes = log.read(tables -> tables.counter(Counter.LIVE_INODES));
         rpc.reply(
                 StatfsReply.newBuilder()
-                        .setTotalBytes(nodes.usedBytes() / replicas + free)
+                        .setTotalBytes(used / replicas + free)
                         .setFreeBytes(free)
                         .setInodes(inodes + INODES_FREE)
                         .setInodesFree(INODES_FREE)

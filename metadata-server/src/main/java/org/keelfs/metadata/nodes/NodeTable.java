@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -11,6 +12,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BinaryOperator;
 import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
@@ -640,6 +642,26 @@ public final class NodeTable {
                 .filter(node -> !node.row.gone())
                 .mapToLong(node -> Math.max(0, node.report.totalBytes() - node.report.freeBytes()))
                 .sum();
+    }
+
+    /**
+     * Returns one report for each file system of the nodes. Of the nodes that share one, the one
+     * with the most free space counts, so that no node can make another one's disk look full.
+     */
+    public Collection<NodeReport> reportsByFileSystem() {
+        // Directories with project quotas share a device, but each has its own size.
+        record Disk(long fileSystemId, long totalBytes, @Nullable NodeId unidentified) {}
+        var reports = new LinkedHashMap<Disk, NodeReport>();
+        for (Node node : nodes.values()) {
+            long id = node.report.fileSystemId();
+            if (!node.row.gone()) {
+                reports.merge(
+                        new Disk(id, node.report.totalBytes(), id == 0 ? node.row.id() : null),
+                        node.report,
+                        BinaryOperator.maxBy(Comparator.comparingLong(NodeReport::freeBytes)));
+            }
+        }
+        return reports.values();
     }
 
     /** Whether a newer store under the same certificate exists and is alive. */
