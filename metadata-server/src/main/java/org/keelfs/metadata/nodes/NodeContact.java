@@ -66,6 +66,10 @@ final class NodeContact {
 
     void onProbed(boolean answered) {
         failedProbes = answered ? 0 : Math.min(failedProbes + 1, FAILED_PROBES_MAX);
-        answeredProbes = answered ? Math.min(answeredProbes + 1, STEADY_PROBES) : 0;
+        if (answered) {
+            answeredProbes = Math.min(answeredProbes + 1, STEADY_PROBES);
+        } else if (isUnreachable()) {
+            answeredProbes = 0;
+        }
     }
 }
