@@ -87,7 +87,11 @@ public final class Monitor implements Runnable, AutoCloseable {
         this.space = new SpaceHistory(rows);
         SentAlerts earlier = rows.sentAlerts();
         this.alerts = new Alerts(earlier.open(), System.currentTimeMillis());
-        this.unsent = new ArrayList<>(earlier.undelivered());
+        // Only the last message on each problem is repeated, because deliveries overtake each
+        // other.
+        var last = new LinkedHashMap<String, Alert>();
+        earlier.undelivered().forEach(alert -> last.put(alert.key(), alert));
+        this.unsent = new ArrayList<>(last.values());
     }
 
     /** Polls the cluster until the monitor is closed. */
@@ -158,6 +162,7 @@ public final class Monitor implements Runnable, AutoCloseable {
         }
         for (Alert alert : unsent) {
             events.add((alert.over() ? "over: " : "alert: ") + alert.text());
+            deliveries.keySet().removeIf(outdated -> outdated.key().equals(alert.key()));
             deliveries.put(alert, sender.send(alert));
         }
         unsent.clear();

@@ -25,6 +25,8 @@ import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.Rpcs;
+import org.keelfs.schema.MonitorTables.Alert;
+import org.keelfs.schema.MonitorTables.SentAlerts;
 import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
@@ -130,6 +132,18 @@ final class MonitorTest {
 
         lookOnce(log);
         assertEquals(1, mails("bad disk"));
+    }
+
+    @Test
+    void anUndeliveredAlertIsNotRepeatedAfterItsProblemIsOver() throws IOException {
+        var begun = new Alert("quota", "the quota is full", 1, false);
+        var over = new Alert("quota", "the quota was full", 1, true);
+        new MonitorRows(log).putSentAlerts(new SentAlerts(List.of(), List.of(begun, over)));
+
+        lookOnce(log);
+
+        assertEquals(0, mails("the quota is full"));
+        assertEquals(1, mails("the quota was full"));
     }
 
     @Test
