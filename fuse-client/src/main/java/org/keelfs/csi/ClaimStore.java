@@ -208,8 +208,8 @@ public final class ClaimStore {
 
     /** Throws NOT_FOUND unless this path from the root of the Keelfs volume is a directory. */
     void requireDirectory(String path) {
-        if (!(volume.find(EntryPath.parse("." + path)) instanceof Attributes found
-                && found.isDirectory())) {
+        var inVolume = EntryPath.parse("." + EntryPath.raw(path.getBytes(StandardCharsets.UTF_8)));
+        if (!(volume.find(inVolume) instanceof Attributes found && found.isDirectory())) {
             throw failure(Status.NOT_FOUND, "the Keelfs volume has no directory " + path);
         }
     }

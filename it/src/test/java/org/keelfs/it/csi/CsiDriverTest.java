@@ -244,6 +244,8 @@ final class CsiDriverTest {
         publish(publication("any", "static").putVolumeContext("path", "/static/in"));
         assertEquals("here", sh("cat pod-static/f"));
         assertTrue(validate("/static/in").hasConfirmed());
+        sh("mkdir $B/static/$'\\303\\251'");
+        assertTrue(validate("/static/\u00e9").hasConfirmed());
         assertFails(Status.NOT_FOUND, "/static/absent", () -> validate("/static/absent"));
         unpublish("static");
 
