@@ -78,14 +78,16 @@ final class FileWriters {
      * @throws org.keelfs.base.FsException EIO if its job was stopped while the call waited
      */
     void beforeWrite(Call call, FileState state) {
-        if (call.job().equals(Job.NONE)) {
+        // A caller without a job is tracked only beside others, whose times would hide its write.
+        boolean hasJob = !call.job().equals(Job.NONE);
+        if (!hasJob && !byFile.containsKey(state.inode)) {
             return;
         }
         long nowNs = System.nanoTime();
         long firstNs = nowNs;
         List<Writes> next = new ArrayList<>(1);
         boolean wasSaved = isSaved(state);
-        if (record.isKept()) {
+        if (hasJob && record.isKept()) {
             addToRecord(call, state.inode, wasSaved);
         }
         for (Writes earlier : wasSaved ? List.<Writes>of() : of(state.inode)) {

@@ -129,7 +129,7 @@ final class LostChanges implements ReplayTarget {
         boolean isMapped =
                 parts.states().ifPresent(inode) instanceof FileState state
                         && state.mayHaveDirtyPages();
-        // The writes of callers without a process ID are not recorded.
+        // A file that only callers without a job have written has no recorded writes.
         boolean isWritten =
                 writes.isEmpty()
                         ? parts.writers().hasDirtyData(inode)
