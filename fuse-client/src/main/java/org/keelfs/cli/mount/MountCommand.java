@@ -210,7 +210,10 @@ public final class MountCommand implements Callable<Integer> {
                 && Files.exists(stateDir)
                 && MountTable.stateDirOf(old).equals(Optional.of(stateDir.toRealPath()))
                 && MountTable.typeAt(mountPoint).isEmpty()) {
-            LOG.info("Process {} goes on serving the users of the former mount", old.pid());
+            LOG.info(
+                    "Process {} still has an earlier mount, which is no longer at {}; this is a new mount",
+                    old.pid(),
+                    mountPoint);
             Mount.takeOver(stateDir);
         }
     }

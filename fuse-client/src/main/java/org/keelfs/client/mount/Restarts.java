@@ -133,7 +133,11 @@ final class Restarts {
             LOG.error("Unexpected failure of the restart", e);
             why = e.toString();
         }
-        LOG.warn("The restart has failed, and this process continues: {}", why);
+        if (adopter == 0) {
+            LOG.warn("The restart has failed, and this process continues: {}", why);
+        } else {
+            LOG.info("Process {} has not taken over, and this process continues: {}", adopter, why);
+        }
         parent.cancelStandby();
         synchronized (this) {
             step = "";

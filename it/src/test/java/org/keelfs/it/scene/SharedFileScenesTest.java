@@ -180,6 +180,27 @@ final class SharedFileScenesTest {
         close();
     }
 
+    /** A restarted server does not know the DIRECT lease, so it recalls nothing for the removal. */
+    @Scene("programs=0 servers=1 mounts=3")
+    void aFileThatWasJustOpenedSurvivesItsRemovalAfterARestart(Simulation run) {
+        open(run);
+        files.removeLast().close();
+        switchToDirect(run);
+        try (Descriptor late = hosts.getLast().process().open(inode, READ_WRITE | DIRECT)) {
+            assertEquals(1, late.read(0, PAGE_BYTES)[0]);
+            assertEquals(LeaseMode.DIRECT, mode(run, 2));
+            close();
+            assertTrue(hosts.getFirst().exists("data"));
+            CompletableFuture<Void> removal;
+            try (var _ = run.faults().begin(FaultKind.KILL, run.cluster().leader())) {
+                removal = later(() -> hosts.getFirst().remove("data"));
+            }
+            removal.join();
+            VirtualTime.sleep(20 * S);
+            assertEquals(1, late.read(0, PAGE_BYTES)[0]);
+        }
+    }
+
     @Scene("programs=0")
     void readersAloneEndTheMode(Simulation run) {
         openDirect(run);
