@@ -13,6 +13,7 @@ import java.util.function.Predicate;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.cli.output.ExitCode;
 import org.keelfs.it.system.cluster.FaultInjector;
 import org.keelfs.it.system.cluster.MountHost;
 import org.keelfs.it.system.cluster.ServerHost;
@@ -166,9 +167,7 @@ public final class Administrator {
         switch (task) {
             case STATUS -> cluster.keelfs("status");
             case FSCK -> checkInUse();
-            case PACK ->
-                    succeeds(
-                            "pack run /d0 --min-size 4K --parity 2+1" + any(List.of("", " --lz4")));
+            case PACK -> pack();
             case SNAPSHOT -> {
                 createSnapshot();
                 if (random.nextInt(3) == 0) {
@@ -214,6 +213,21 @@ public final class Administrator {
                     "fsck has a finding on a healthy cluster",
                     fsck::output);
         }
+    }
+
+    /** The owner of a private volume lacks the role root, and is refused the packing of clones. */
+    private void pack() {
+        String command = "pack run /d0 --min-size 4K --parity 2+1" + any(List.of("", " --lz4"));
+        boolean mayFail = !calm || faults.count() > 0;
+        var finished = cluster.keelfs(command);
+        boolean skipsClones =
+                cluster.isPrivate()
+                        && finished.exitCode() == ExitCode.REFUSED
+                        && finished.output().contains("a snapshot or a clone shares the chunks");
+        journal.check(
+                mayFail || finished.exitCode() == ExitCode.OK || skipsClones,
+                "keelfs pack run fails",
+                () -> "keelfs " + command + " -> " + finished);
     }
 
     /** Runs a command, which may fail only under faults. */
