@@ -10,7 +10,8 @@ final class MaildirWorkload implements ChaosWorkload {
     /** The arguments are the directory through each mount, and a prefix for the file names. */
     private static final String DELIVER_AND_COLLECT =
             """
-            set -euo pipefail
+            set -Eeuo pipefail
+            trap 'echo "failed: $BASH_COMMAND" >&2' ERR
             deliver() {
                 for name in "$2".{1..8}; do
                     echo "$name" | dd of="$1/$name.tmp" conv=excl,fsync status=none
@@ -18,7 +19,7 @@ final class MaildirWorkload implements ChaosWorkload {
                 done
             }
             collect() {
-                diff <(cat "$1/$2".*) <(printf '%s\\n' "$2".{1..8})
+                for name in "$2".{1..8}; do [ "$(<"$1/$name")" = "$name" ]; done
                 rm "$1/$2".*
             }
             deliver "$1" "$3a" & deliver "$2" "$3b"

@@ -29,6 +29,13 @@ final class ProcessGrowth {
     /** A class with less growth is not named. */
     private static final int CLASS_BYTES_MIN = 16 << 10;
 
+    /**
+     * The parallel collector leaves dead space in place even in a full collection, and the
+     * histogram lists it under the classes FillerObject and FillerElement[]. That space is not
+     * live.
+     */
+    private static final String FILLER = "jdk.internal.vm.Filler";
+
     private static final int CLASSES_MAX = 8;
     private static final Pattern HISTOGRAM_ROW =
             Pattern.compile("(?m)^ *\\d+: +\\d+ +(\\d+) +(\\S+)");
@@ -114,6 +121,7 @@ final class ProcessGrowth {
         if (bytes.isEmpty()) {
             throw new AssertionError("no histogram of " + name + ": " + histogram);
         }
+        bytes.keySet().removeIf(type -> type.contains(FILLER));
         long sum = bytes.values().stream().mapToLong(Long::longValue).sum();
         bytes.values().removeIf(each -> each < CLASS_BYTES_MIN);
         histograms

@@ -1,5 +1,6 @@
 package org.keelfs.it.chaos;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -45,6 +46,13 @@ final class ProcessGrowthTest {
     @Test
     void aShortLifeIsNotJudged() {
         assertTrue(check(10, 50, 90).startsWith("No process has lived long enough"));
+    }
+
+    @Test
+    void deadSpaceIsNotLiveHeap() {
+        String histogram =
+                "1:\n   1:   9   900  [B\n   2:   5   700  [Ljdk.internal.vm.FillerElement;\n";
+        assertEquals(900, new ProcessGrowth().addHistogram("mount1", 1, histogram));
     }
 
     @Test
