@@ -104,26 +104,31 @@ public final class FinalFlush {
 
     /**
      * Handles syncfs(2), for which the kernel has already sent its pages. Each loss that no
-     * fsync(2) has reported is reported once.
+     * fsync(2) has reported is reported once, as ENOSPC if a lack of space has caused all of them,
+     * and otherwise as EIO.
      *
      * @param owner whether the caller is root or the owner of the mount. Other users cannot consume
      *     the report meant for them
      */
     public void syncAndReport(boolean owner) {
         storeChanges();
-        int lost = takeUnreported(owner).size();
+        List<FileState> lost = takeUnreportedStates(owner);
+        boolean isForSpace = lost.stream().allMatch(state -> state.errors.after(0) == Errno.ENOSPC);
         FsException.require(
-                lost == 0, Errno.EIO, "changes of " + Plural.of(lost, "file") + " were lost");
+                lost.isEmpty(),
+                isForSpace ? Errno.ENOSPC : Errno.EIO,
+                "changes of " + Plural.of(lost.size(), "file") + " were lost");
     }
 
     /**
      * Returns the inodes whose loss {@link #syncAndReport} would report, which it then will not.
      */
     public List<InodeId> takeUnreported(boolean owner) {
-        return states.all().stream()
-                .filter(state -> state.errors.tellSync(owner))
-                .map(state -> state.inode)
-                .toList();
+        return takeUnreportedStates(owner).stream().map(state -> state.inode).toList();
+    }
+
+    private List<FileState> takeUnreportedStates(boolean owner) {
+        return states.all().stream().filter(state -> state.errors.tellSync(owner)).toList();
     }
 
     private void storeChanges() {

@@ -17,6 +17,7 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Tag;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FileTrees;
+import org.keelfs.client.api.OpenFlags;
 import org.keelfs.it.cluster.Tags;
 import org.keelfs.it.system.Simulation;
 import org.keelfs.it.system.cluster.FaultInjector.Injected;
@@ -30,6 +31,9 @@ import org.keelfs.it.system.host.VirtualHost;
 import org.keelfs.it.system.host.VirtualTime;
 import org.keelfs.it.system.kernel.Descriptor;
 import org.keelfs.it.system.kernel.FailedCall;
+import org.keelfs.it.system.kernel.UserProcess;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 
@@ -264,6 +268,33 @@ final class GrayFailureScenesTest {
             assertTrue(refused.output().contains("node3 must catch up"), refused::toString);
         }
         awaitRecovery(run);
+    }
+
+    /** A recall drops dirty data for which there is no space, once fsync(2) has reported that. */
+    @Scene("programs=0 servers=1 nodes=3 mounts=2 mount.dirty-age=60s")
+    void syncfsReportsALossForLackOfSpaceAsEnospc(Simulation run) {
+        run.cluster().expectError("not yet written are lost: no layout");
+        UserProcess writer = MountShell.on(run, 1).process();
+        ServerHost full = run.cluster().nodes().getLast();
+        try (Descriptor file = writer.create(InodeId.ROOT, Name.of("f"), OpenFlags.READ_WRITE)) {
+            file.write(0, new byte[100], false);
+            try (var _ = run.faults().beginCustom(FaultKind.FULL_DISK, full, full.fillDisk(0))) {
+                VirtualTime.sleep(10 * S);
+                assertThrows(FailedCall.class, () -> file.fsync(false));
+                MountShell.on(run, 2).read("f");
+            }
+            var flush = run.cluster().mounts().getFirst().stack().vfs().finalFlush();
+            FailedCall reported =
+                    assertThrows(
+                            FailedCall.class,
+                            () ->
+                                    writer.tell(
+                                            InodeId.ROOT,
+                                            "syncfs",
+                                            (_, _) -> flush.syncAndReport(true)));
+            assertEquals(Errno.ENOSPC, reported.errno());
+            assertThrows(FailedCall.class, () -> file.fsync(false));
+        }
     }
 
     /** Only a registered node gets the instructions to drop chunks, which free its disk. */

@@ -57,15 +57,20 @@ final class ErrorCheck {
             case EINTR -> killsProcesses;
             case ENOTCONN -> !process.isConnected();
             case EDQUOT -> quotaIsTight;
-            // A descriptor reports a lost write at its next fsync or close, however late that is.
-            case ENOSPC ->
-                    faults.wasFullSince(
-                            (isOfEarlierWrite(failure) ? process.startedNs() : beganNs)
-                                    - SPACE_NOTICE_NS);
+            case ENOSPC -> faults.wasFullSince(causeBeganNs(process, failure, beganNs));
             case ESTALE, ENOENT -> sawAbsence;
             case EIO -> reportsEarlierLoss(mount, process, failure) || sawAbsence;
             default -> false;
         };
+    }
+
+    /** Returns the earliest time at which a full disk can have caused this ENOSPC. */
+    private static long causeBeganNs(UserProcess process, FailedCall failure, long beganNs) {
+        if (String.valueOf(failure.getMessage()).endsWith("were lost")) {
+            return 0; // syncfs reports the earlier losses of all processes.
+        }
+        // A descriptor reports a lost write at its next fsync or close, however late that is.
+        return (isOfEarlierWrite(failure) ? process.startedNs() : beganNs) - SPACE_NOTICE_NS;
     }
 
     /**
