@@ -22,6 +22,7 @@ import org.keelfs.it.cluster.Tags;
 import org.keelfs.it.system.Simulation;
 import org.keelfs.it.system.cluster.FaultInjector.Injected;
 import org.keelfs.it.system.cluster.FaultKind;
+import org.keelfs.it.system.cluster.MountHost;
 import org.keelfs.it.system.cluster.ServerHost;
 import org.keelfs.it.system.cluster.SimulatedCluster;
 import org.keelfs.it.system.cluster.SimulatedCluster.Finished;
@@ -294,6 +295,28 @@ final class GrayFailureScenesTest {
                                             (_, _) -> flush.syncAndReport(true)));
             assertEquals(Errno.ENOSPC, reported.errno());
             assertThrows(FailedCall.class, () -> file.fsync(false));
+        }
+    }
+
+    /**
+     * After a truncation, the server counts too many blocks until the mount corrects that. They
+     * must not be attributed to a new chunk whose first write has not arrived.
+     */
+    @Scene("programs=0 level=2 mount.dirty-age=60s")
+    void fsckDoesNotReportAnUnwrittenChunkBeyondTheEndAsLost(Simulation run) {
+        MountHost mount = run.cluster().mounts().getFirst();
+        Descriptor file = MountShell.on(run, 1).open("sparse");
+        file.write(5L * MountShell.MIB, new byte[] {1}, false);
+        file.fsync(false);
+        try (var _ = run.faults().begin(FaultKind.CUT_DATA_PATH, mount)) {
+            file.truncate(10_000);
+            file.write(3L * MountShell.MIB, new byte[] {1}, false);
+            Thread.startVirtualThread(
+                    () -> assertThrows(FailedCall.class, () -> file.fsync(false)));
+            VirtualTime.sleep(20 * MS);
+            try (var _ = run.faults().begin(FaultKind.KILL, mount)) {
+                assertEquals("clean", run.cluster().require("fsck").strip());
+            }
         }
     }
 

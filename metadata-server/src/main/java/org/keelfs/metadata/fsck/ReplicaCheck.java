@@ -217,6 +217,8 @@ final class ReplicaCheck {
                     if (file == null
                             || volume == null
                             || !row.id().equals(tables.chunkAt(file.id(), row.index()))
+                            // Until a writer reports the new size, the count may be an older one.
+                            || row.index() * volume.chunkBytes() >= file.attributes().size()
                             || row.origin() != null
                             || row.pack() != 0
                             || file.attributes().isSharedDevice()) {

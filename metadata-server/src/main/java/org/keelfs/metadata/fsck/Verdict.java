@@ -189,7 +189,8 @@ record Verdict(ChunkRow row, Kind kind, List<Replica> replicas, List<Replica> ba
     Finding finding(NodeNames names, String note) {
         var detail = new StringJoiner(", ", row.id() + ": ", note.isEmpty() ? "" : "; " + note);
         for (Replica r : bad) {
-            detail.add(names.of(r.node()) + " " + r.state().text);
+            boolean isEmpty = kind == Kind.LOST && r.votes();
+            detail.add(names.of(r.node()) + " " + (isEmpty ? "has no data" : r.state().text));
         }
         boolean onlyVersions = kind != Kind.LOST && bad.stream().allMatch(Replica::votes);
         return new Finding(kind, row.inode(), row.id(), detail.toString(), null, onlyVersions);
