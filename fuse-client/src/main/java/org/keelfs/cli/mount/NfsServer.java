@@ -232,9 +232,15 @@ record NfsServer(List<NfsExport> exports, @Nullable Path recoveryDir) {
      * would keep using the dead one.
      */
     static void onReplaced(Path mount) throws IOException, InterruptedException {
-        if (load().exports.stream().anyMatch(export -> export.mount().equals(mount))) {
+        if (isExported(mount)) {
             SystemdServices.command("systemctl", "try-restart", "--no-block", UNIT);
         }
+    }
+
+    /** Whether a directory of this mount is exported, as far as the caller may know. */
+    static boolean isExported(Path mount) throws IOException {
+        return Files.isReadable(EXPORTS)
+                && load().exports.stream().anyMatch(export -> export.mount().equals(mount));
     }
 
     /**

@@ -231,13 +231,15 @@ public final class UmountCommand implements Callable<Integer> {
             String said =
                     new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
             throw said.contains("busy")
-                    ? new CliException(
-                            ExitCode.IN_USE,
-                            directory
-                                    + " is in use; fuser -vm "
-                                    + directory
-                                    + " names the programs")
+                    ? new CliException(ExitCode.IN_USE, whyInUse(mountPoint))
                     : new CliException(ExitCode.FAILURE, "could not unmount: " + said.strip());
         }
+    }
+
+    private String whyInUse(Path mountPoint) throws IOException {
+        return NfsServer.isExported(mountPoint)
+                ? directory
+                        + " is in use, and is exported over NFS; see keelfs nfs list, and end the export with keelfs nfs remove"
+                : directory + " is in use; fuser -vm " + directory + " names the programs";
     }
 }

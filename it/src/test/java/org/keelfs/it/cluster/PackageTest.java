@@ -131,6 +131,8 @@ final class PackageTest {
             echo more >>/data/release
             nfs-ls 'nfs://127.0.0.1/data?version=4' | grep " $(stat -c %s /data/release) release"
             keelfs nfs list | grep /data
+            if umount /data 2>/said; then exit 1; fi
+            grep 'exported over NFS' /said
             # The UUIDs of mounts need this library.
             grep -q libblkid /proc/$(systemctl show -P MainPID keelfs-nfs)/maps
             keelfs nfs remove /data
@@ -197,9 +199,15 @@ final class PackageTest {
             keelfs cluster invite | grep 'keelfs cluster join keelfs-'
             man1=$(ls /usr/share/man/man1/keelfs*.gz | wc -l)
             test "$man1" -ge 35
+            # A shutdown unmounts before it stops the servers and the network.
+            systemctl daemon-reload
+            for unit in data.mount keelfs-{mount@srv,block@disk}.service; do
+                systemctl show --value --property After $unit | grep -w remote-fs-pre.target | grep -w network-online.target
+            done
             # These bytes are not synced.
             head -c 30000000 /dev/urandom >/data/large
-            sha256sum /data/large >/sum
+            echo last >/data/last
+            sha256sum /data/large /data/last >/sum
             """;
 
     /** All is there again. Then the package is upgraded below a busy mount, removed and purged. */
