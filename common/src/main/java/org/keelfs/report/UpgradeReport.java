@@ -33,7 +33,7 @@ public record UpgradeReport(String kind, List<String> names, List<String> waitin
 
     private static final String OLD_MOUNTS_WARNING =
             " Warning: after its host was unreachable, a mount of release 0.2.0 can overwrite data"
-                    + " that other hosts have synced. Upgrade its host, unmount, and mount again.";
+                    + " that other hosts have synced. Once its host is upgraded, unmount and mount again.";
 
     /** One report for each kind with old processes. Empty when the upgrade is finished. */
     public static List<UpgradeReport> of(StatusReply status) {

@@ -54,7 +54,7 @@ class UpgradeReportTest {
                 List.of(
                         "not upgraded yet: metadata server m1. Features that wait: separate conflict detection for file contents and attributes, shared lease modes, locks that survive the crash of a mount, the CSI driver",
                         "not upgraded yet: storage node n1.",
-                        "not upgraded yet: mount h1:/mnt. Warning: after its host was unreachable, a mount of release 0.2.0 can overwrite data that other hosts have synced. Upgrade its host, unmount, and mount again. Features that wait: shared lease modes, restarts without an unmount"),
+                        "not upgraded yet: mount h1:/mnt. Warning: after its host was unreachable, a mount of release 0.2.0 can overwrite data that other hosts have synced. Once its host is upgraded, unmount and mount again. Features that wait: shared lease modes, restarts without an unmount"),
                 UpgradeReport.of(status.build()).stream().map(UpgradeReport::summary).toList());
     }
 }

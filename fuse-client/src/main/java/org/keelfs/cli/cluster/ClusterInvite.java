@@ -129,7 +129,9 @@ final class ClusterInvite implements Callable<Integer> {
             throws IOException, InterruptedException {
         if (count > 0) {
             System.err.printf(
-                    "On each %s host, run one of these within %d minutes, with %s:%n",
+                    count == 1
+                            ? "On one %s host, run this within %d minutes, with %s:%n"
+                            : "On each %s host, run one of these within %d minutes, with %s:%n",
                     clients ? "client" : "storage",
                     MINUTES,
                     clients ? "--client" : "--node DIR for each disk");
