@@ -103,14 +103,17 @@ final class ChaosRun {
             jobs.addAll(features.start(directory));
         }
         for (ChaosJob job : jobs) {
-            var worker = new ChaosWorker(cluster, job, 1, options.seed);
+            var worker = new ChaosWorker(cluster, job, 1, options.seed, steps::note);
             worker.call("mkdir", "-p", worker.path(""));
             job.workload().prepare(worker);
         }
         for (int mount = 1; mount <= ChaosCluster.MOUNTS; mount++) {
             for (ChaosJob job : jobs) {
                 Duration pause = job.workload().pause().multipliedBy(options.slowdown());
-                workers.start(job, new ChaosWorker(cluster, job, mount, options.seed), pause);
+                workers.start(
+                        job,
+                        new ChaosWorker(cluster, job, mount, options.seed, steps::note),
+                        pause);
             }
         }
     }
@@ -160,7 +163,9 @@ final class ChaosRun {
             features.startFreshMount();
         }
         for (ChaosJob job : jobs) {
-            var worker = new ChaosWorker(cluster, job, ChaosCluster.FRESH_MOUNT, options.seed);
+            var worker =
+                    new ChaosWorker(
+                            cluster, job, ChaosCluster.FRESH_MOUNT, options.seed, steps::note);
             job.workload().check(worker, workers.rounds(job));
         }
         // The snapshots of the workload are deleted now.

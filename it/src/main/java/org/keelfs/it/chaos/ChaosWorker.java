@@ -5,6 +5,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.function.Consumer;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.Shell;
 
@@ -16,13 +17,18 @@ import org.keelfs.it.cluster.Shell;
  * child is meant to start.
  */
 final class ChaosWorker {
+    /** A command that takes longer is listed among the faults, which then show its cause. */
+    private static final Duration SLOW = Duration.ofSeconds(15);
+
     private final Cluster cluster;
+    private final Consumer<String> notes;
     private final ChaosJob job;
     private final int mount;
     private final Random random;
     private volatile long longestNs;
 
-    ChaosWorker(Cluster cluster, ChaosJob job, int mount, long seed) {
+    ChaosWorker(Cluster cluster, ChaosJob job, int mount, long seed, Consumer<String> notes) {
+        this.notes = notes;
         this.cluster = cluster;
         this.job = job;
         this.mount = mount;
@@ -80,6 +86,11 @@ final class ChaosWorker {
         long tookNs = System.nanoTime() - beganNs;
         if (tookNs > longestNs) {
             longestNs = tookNs;
+        }
+        if (tookNs > SLOW.toNanos()) {
+            notes.accept(
+                    "(%s: %s took %d s)"
+                            .formatted(this, command[0], Duration.ofNanos(tookNs).toSeconds()));
         }
         return result.named(String.join(" ", command));
     }
