@@ -8,6 +8,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.client.api.Job;
 import org.keelfs.client.cache.MetadataCache;
+import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionPrivileges;
@@ -163,7 +164,8 @@ final class LocalCommands {
 
     /**
      * Whether the server came to the expected outcome. An inode that should be gone may live on,
-     * because another session has it open.
+     * because another session has it open. Access times are not compared: they change without a new
+     * version, so a late reply can put an older one back into the cache.
      */
     static boolean isAsExpected(CommandOutcome expected, CommandOutcome actual) {
         if (expected.equals(actual)) {
@@ -173,15 +175,22 @@ final class LocalCommands {
                 expected.inode() == null
                         && actual.inode() != null
                         && actual.inode().linkCount() == 0;
-        return livesOn
-                && new CommandOutcome(
-                                actual.errno(),
-                                null,
-                                actual.parent(),
-                                actual.otherParent(),
-                                actual.moved(),
-                                actual.entryPosition(),
-                                actual.unlinked())
-                        .equals(expected);
+        return comparable(expected, expected.inode())
+                .equals(comparable(actual, livesOn ? null : actual.inode()));
+    }
+
+    private static CommandOutcome comparable(CommandOutcome outcome, @Nullable Attributes inode) {
+        return new CommandOutcome(
+                outcome.errno(),
+                withoutAtime(inode),
+                withoutAtime(outcome.parent()),
+                withoutAtime(outcome.otherParent()),
+                withoutAtime(outcome.moved()),
+                outcome.entryPosition(),
+                outcome.unlinked());
+    }
+
+    private static @Nullable Attributes withoutAtime(@Nullable Attributes inode) {
+        return inode == null ? null : inode.withTimes(0, inode.mtimeNs(), inode.ctimeNs());
     }
 }
