@@ -32,10 +32,10 @@ final class MountTakeoverTest {
                 ${wrapper:-} $KEELFS mount "$@" $PWD/m >log 2>&1 & mounter=$!
                 await "! kill -0 $mounter || grep -q 'is mounted at' log"; kill -0 $mounter || cat log
             }
-            # Leaves out the short-lived subshells of the supervisor.
+            # Lists the JVMs of the supervisor, but not its short-lived helpers.
             children() {
                 local child; for child in $(</proc/$mounter/task/$mounter/children); do
-                    [ /proc/$child/exe -ef /proc/$mounter/exe ] || [ ! -e /proc/$child/exe ] || echo $child
+                    [[ "$(readlink /proc/$child/exe)" != */java ]] || echo $child
                 done | xargs
             }
             """;
