@@ -68,11 +68,17 @@ final class FreeSpace {
         }
         call.beforeWait(WaitRank.SERVER);
         Question fresh = recent(0);
-        return bytes(call, fresh) == 0 && fresh.answered.state() == Future.State.SUCCESS;
+        // This may be a refresh in the background, for which nobody else waits.
+        return bytes(call, fresh, fresh.askedNs + ANSWER_NS) == 0
+                && fresh.answered.state() == Future.State.SUCCESS;
     }
 
     private long bytes(Call call, Question question) {
-        long leftNs = question.waitsUntilNs - System.nanoTime();
+        return bytes(call, question, question.waitsUntilNs);
+    }
+
+    private long bytes(Call call, Question question, long waitsUntilNs) {
+        long leftNs = waitsUntilNs - System.nanoTime();
         if (!question.answered.isDone() && leftNs > 0) {
             call.beforeWait(WaitRank.SERVER);
             try {
