@@ -29,7 +29,7 @@ final class MountTakeoverTest {
             crash() { local old=$(<$D/pid/mount1.pid); kill -9 $old; await "! grep -qs . /proc/$old/cmdline"; }
             # Mounts on m. The supervisor is in $mounter.
             mount_here() {
-                ${wrapper:-} $KEELFS mount "$@" $PWD/m >log 2>&1 & mounter=$!
+                : >log; ${wrapper:-} $KEELFS mount "$@" $PWD/m >log 2>&1 & mounter=$!
                 await "! kill -0 $mounter || grep -q 'is mounted at' log"; kill -0 $mounter || cat log
             }
             # Lists the JVMs of the supervisor, but not its short-lived helpers.
@@ -38,6 +38,8 @@ final class MountTakeoverTest {
                     [[ "$(readlink /proc/$child/exe)" != */java ]] || echo $child
                 done | xargs
             }
+            # Succeeds if the supervisor has exactly one JVM, and that is not $1.
+            has_replaced() { local now=$(children); [[ "$now" =~ ^[0-9]+$ && "$now" != "${1:-}" ]]; }
             """;
 
     @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
@@ -272,7 +274,7 @@ final class MountTakeoverTest {
     void aLossIsReportedAlthoughTheMountEndsOrCrashesAgainDuringItsRecovery() {
         run(
                 """
-                lose() { setsid -w sh -c "echo lost >>m/$N/$1"; old=$(children); kill -9 $old; await '[[ "$(children)" =~ ^[0-9]+$ && "$(children)" != $old ]]'; }
+                lose() { setsid -w sh -c "echo lost >>m/$N/$1"; old=$(children); kill -9 $old; await "has_replaced $old"; }
                 touch $A/{umount,signal,twice}; sync $A
                 mount_here main --dir $D; lose umount; exits 3 $KEELFS umount m; wait $mounter || true; grep -q "crash: /$N/umount" log
                 mount_here main --dir $D; lose signal; kill $mounter; exits 3 wait $mounter; grep -q "crash: /$N/signal" log
@@ -338,7 +340,7 @@ final class MountTakeoverTest {
                 """
                 mount_here main --dir $D; old=
                 kill -STOP $(children); ls m >said 2>&1 & waiting=$!
-                for i in 1 2 3 4 5; do await '[[ -n "$(children)" && "$(children)" != "$old" ]]'; old=$(children); kill -9 $old; done
+                for i in 1 2 3 4 5; do await "has_replaced $old"; old=$(children); kill -9 $old; done
                 if wait $mounter; then exit 1; fi; if wait $waiting; then exit 1; fi
                 grep -q 'crashed 5 times' log; mount_here main --dir $D; ls m/$N; $KEELFS umount m; wait $mounter
                 """);
