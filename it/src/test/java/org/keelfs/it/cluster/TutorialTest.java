@@ -136,7 +136,7 @@ final class TutorialTest {
         // The status lists the nodes in the order in which they have registered.
         hosts.run(1, "status", "--wait-nodes=" + servers.size(), "--timeout=50").orThrow();
         // Only the join command goes to standard output, directly after the line that announces it.
-        return Pattern.compile("On each storage host.*\n")
+        return Pattern.compile("On one storage host.*\n")
                 .matcher(hosts.errors(host))
                 .replaceFirst(line -> line.group() + JOIN + hosts.tokens().getFirst() + "\n");
     }
