@@ -31,8 +31,8 @@ record BrokenClient(String name, String source, String original, String broken, 
 
     private static final String KERNEL_INVALIDATION =
             "fuse-client/src/main/java/org/keelfs/client/lease/KernelInvalidation.java";
-    private static final String FILE_DATA =
-            "fuse-client/src/main/java/org/keelfs/client/data/BufferedFileData.java";
+    private static final String CACHED_FILES =
+            "fuse-client/src/main/java/org/keelfs/client/data/CachedFiles.java";
     private static final String RECALLS =
             "fuse-client/src/main/java/org/keelfs/client/vfs/Recalls.java";
     private static final String FILE_OPERATIONS =
@@ -53,7 +53,7 @@ record BrokenClient(String name, String source, String original, String broken, 
     static final BrokenClient KEEPS_SECTORS =
             new BrokenClient(
                     "a recall that leaves the mount's sectors",
-                    FILE_DATA,
+                    CACHED_FILES,
                     "\n                        && settled.version() == version;",
                     ";",
                     MAPPED);
@@ -72,8 +72,8 @@ record BrokenClient(String name, String source, String original, String broken, 
             new BrokenClient(
                     "a hand-over that forgets the locks",
                     LOCKED_INODES,
-                    "locks = s.own.held();",
-                    "locks = List.of();",
+                    "new LockOp.HandOver(s.own.held())",
+                    "new LockOp.HandOver(List.of())",
                     LOCKS_ALONE);
 
     /** The kernel's size may be old. The checker excuses that for reads, and never for writes. */
@@ -106,16 +106,21 @@ record BrokenClient(String name, String source, String original, String broken, 
                         "surefire.test.class.path", System.getProperty("java.class.path", ""));
         try {
             Files.createDirectories(directory);
-            String text = Files.readString(root.resolve(source));
-            int at = text.indexOf(original);
-            if (at < 0 || text.indexOf(original, at + 1) >= 0) {
-                throw new AssertionError(name + ": not once in " + source + ": " + original);
-            }
-            compile(text.replace(original, broken), classPath, directory);
+            compile(brokenSource(root), classPath, directory);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
         return directory + File.pathSeparator + classPath;
+    }
+
+    /** Returns the source of the class with the defect in it. */
+    String brokenSource(Path root) throws IOException {
+        String text = Files.readString(root.resolve(source));
+        int at = text.indexOf(original);
+        if (at < 0 || text.indexOf(original, at + 1) >= 0) {
+            throw new AssertionError(name + ": not once in " + source + ": " + original);
+        }
+        return text.replace(original, broken);
     }
 
     private void compile(String text, String classPath, Path directory) {
