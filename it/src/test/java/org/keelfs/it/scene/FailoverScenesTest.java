@@ -125,6 +125,34 @@ final class FailoverScenesTest {
         }
     }
 
+    /**
+     * The mount reclaims a released lock as long as the changes made under it are not saved. The
+     * server cannot check an unprivileged mount's permission for a file that no longer exists.
+     */
+    @Scene("servers=3 programs=0 limited=1")
+    void changesUnderTheLockOfADeletedFileSurviveAFailover(Simulation run) {
+        var watch = new ClusterWatch(run);
+        var first = MountShell.on(run, 1);
+        var second = MountShell.on(run, 2);
+        second.open("lock").close();
+        first.append("data", "old");
+        try (Descriptor lock = first.open("lock");
+                Descriptor data = first.open("data")) {
+            second.remove("lock");
+            // Both pauses let the mounts drop their pins, so that the last close deletes the file.
+            VirtualTime.sleep(20 * S);
+            lock.lock(false, FileLock.Type.EXCLUSIVE, true);
+            data.write(0, "new".getBytes(UTF_8), true);
+            lock.lock(false, FileLock.Type.UNLOCK, false);
+        }
+        VirtualTime.sleep(500 * MS);
+        ServerHost old = run.cluster().leader();
+        try (var _ = run.faults().begin(FaultKind.KILL, old)) {
+            watch.awaitLeaderAfter(old);
+            assertEquals("new", second.text("data"));
+        }
+    }
+
     private static <T> CompletableFuture<T> inBackground(Supplier<T> task) {
         return CompletableFuture.supplyAsync(task, Thread::startVirtualThread);
     }

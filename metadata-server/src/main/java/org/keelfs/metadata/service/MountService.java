@@ -128,10 +128,12 @@ public record MountService(
         }
         // A session that has lost its permission can still release its locks.
         boolean takes = request.hasLock() || request.hasTest() || request.hasReclaim();
-        boolean forbidden =
-                takes
-                        && session.privileges().isUnprivileged()
-                        && gate.refusalOrEarly(session, inode, Use.READ) != null;
+        Errno refusal =
+                takes && session.privileges().isUnprivileged()
+                        ? gate.refusalOrEarly(session, inode, Use.READ)
+                        : null;
+        boolean reclaimsDeleted = request.hasReclaim() && refusal == Errno.ESTALE;
+        boolean forbidden = refusal != null && !reclaimsDeleted;
         if (!session.privileges().isUnprivileged()) {
             locks.releaseFalseClaims(session.id(), request, gate::isUnprivileged)
                     .forEach(gate::evictForFalseLock);
@@ -139,6 +141,8 @@ public record MountService(
         long incarnation = sessions.incarnationOf(session.id());
         if (forbidden || resumes.hasLostLocks(session, inode, request.getOnlyShared())) {
             locks.refuse(rpc, request, incarnation);
+        } else if (reclaimsDeleted) {
+            locks.confirmWithoutLocks(rpc, incarnation);
         } else if (!request.hasLock()
                 || resumes.isEpochRecordedElse(
                         rpc,
