@@ -6,7 +6,7 @@
   <parent>
     <groupId>org.keelfs</groupId>
     <artifactId>keelfs</artifactId>
-    <version>0.3.0</version>
+    <version>0.4.0-SNAPSHOT</version>
   </parent>
   <artifactId>keelfs-common</artifactId>
   <name>Keelfs common</name>

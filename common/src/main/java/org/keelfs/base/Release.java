@@ -4,7 +4,7 @@ import java.lang.module.ModuleDescriptor;
 
 /** The version of this program. */
 public final class Release {
-    public static final String VERSION = "0.3.0";
+    public static final String VERSION = "0.4.0-SNAPSHOT";
 
     private Release() {}
 
