@@ -4,7 +4,6 @@ import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.schema.Counter;
 import org.keelfs.schema.InodeRow;
-import org.keelfs.schema.MetadataFormat;
 import org.keelfs.schema.NamespaceTables;
 
 /**
@@ -88,13 +87,10 @@ public final class InodeEdit {
     InodeEdit stamp(NamespaceTables tables, boolean contents) {
         long epoch = tables.counter(Counter.SUSPENDED_AT);
         if (epoch != 0) {
-            // A leader of the previous release maintains only touchedAt, so the two values must
-            // stay equal until the format switch.
-            boolean written = contents || !MetadataFormat.isNewest(tables);
             stamps =
                     new Stamps(
                             Math.max(stamps.touchedAt, epoch),
-                            Math.max(stamps.writtenAt, written ? epoch : 0));
+                            Math.max(stamps.writtenAt, contents ? epoch : 0));
         }
         return this;
     }

@@ -32,13 +32,13 @@ import org.keelfs.wire.proto.RpcProto.RpcHeader;
  */
 final class Handshake extends ChannelInboundHandlerAdapter {
     /** Version of the protocol. A release that changes a message or a call raises this number. */
-    static final int VERSION = 14;
+    static final int VERSION = 15;
 
     /**
      * The oldest protocol version that this build supports: that of the previous release, if there
      * is one.
      */
-    static final int OLDEST_VERSION = 13;
+    static final int OLDEST_VERSION = 14;
 
     /** Prefix for a refusal reason that came from the peer. */
     static final String PEER_REFUSES = "the peer refuses: ";

@@ -10,7 +10,7 @@ public final class MetadataFormat {
     public static final int PREVIOUS = 12;
 
     /** The format of this release. */
-    public static final int NEWEST = 13;
+    public static final int NEWEST = 14;
 
     private MetadataFormat() {}
 

@@ -4,12 +4,10 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.util.List;
 import java.util.function.Function;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.schema.Counter;
-import org.keelfs.schema.MetadataFormat;
 
 /**
  * Which changes of another session conflict with the commands and with the data of a suspended one.
@@ -20,11 +18,6 @@ class SuspensionsTest extends NamespaceFixture {
     private static final List<Boolean> DATA_TOO = List.of(true, true);
 
     private int files;
-
-    @BeforeEach
-    void raiseFormat() {
-        tables.putCounter(Counter.FORMAT, MetadataFormat.NEWEST);
-    }
 
     private String name() {
         return "f" + files;
@@ -72,12 +65,5 @@ class SuspensionsTest extends NamespaceFixture {
         assertEquals(
                 List.of(false, false),
                 conflictsOf(f -> new WriteBackCommand(f, 0, 0, 9, 0, false, 0)));
-    }
-
-    /** A leader of the last release would leave a row with a current touchedAt alone. */
-    @Test
-    void untilTheFormatSwitchEveryChangeConflictsWithData() {
-        tables.putCounter(Counter.FORMAT, MetadataFormat.PREVIOUS);
-        assertEquals(DATA_TOO, conflictsOf(f -> chmod(f, 0600)));
     }
 }

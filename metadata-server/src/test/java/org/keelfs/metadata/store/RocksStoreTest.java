@@ -80,7 +80,7 @@ class RocksStoreTest {
         try (RocksStore store = RocksStore.open(directory, StoreBudget.SMALL)) {
             assertEquals("12\n", Files.readString(directory.resolve("format")));
             var _ = store.change(new RaiseFormatTransaction()::apply);
-            assertEquals("13\n", Files.readString(directory.resolve("format")));
+            assertEquals("14\n", Files.readString(directory.resolve("format")));
         }
     }
 
@@ -104,7 +104,7 @@ class RocksStoreTest {
             var _ = store.change(new RaiseFormatTransaction()::apply);
 
             assertEquals(true, store.read(MetadataFormat::isNewest));
-            assertEquals("13\n", formatOfCheckpoint(store, copies.resolve("third")));
+            assertEquals("14\n", formatOfCheckpoint(store, copies.resolve("third")));
         }
     }
 
@@ -128,7 +128,7 @@ class RocksStoreTest {
                         + directory
                         + " "
                         + reason
-                        + ", and this program reads only the formats 12 to 13: "
+                        + ", and this program reads only the formats 12 to 14: "
                         + remedy,
                 refusal.getMessage());
         assertEquals(before, files());
